@@ -1,6 +1,7 @@
 /**
- * The admission of a process. Every request of a client passes it before a handler decodes the payload, on every
- * transport. `measure` limits the size of a request, and `enter` gives it a place in the fair queue.
+ * The admission control of a process. Every request of a client passes the admission before a handler decodes the
+ * payload, on every transport. `measure` limits the size of a request, and `enter` gives the request a place in the
+ * fair queue.
  *
  * Admission grants no right. The replica, or etcd, still checks each request.
  */
@@ -14,7 +15,7 @@ import { requestMemory, TooComplex } from './message-cost.js';
 
 declare const admitted: unique symbol;
 
-/** Requests that have passed the admission. The router and the replica take no others. */
+/** Requests that have passed the admission. The router and the replica accept no other requests. */
 export type Admitted<Value> = Value & { readonly [admitted]: true };
 
 /** Only for code that applies the admission, and for the requests that a process makes itself. */
@@ -26,10 +27,12 @@ export interface Refusal {
   readonly message: string;
 }
 
-/** All callers without a login count as this one address. Their real addresses take turns within it. */
+/**
+ * All callers without a login count as this one address. Their real addresses take turns within that address's share.
+ */
 const NO_LOGIN = 'no login';
 const REFUSED_ADDRESSES_MAX = 10_000;
-/** If the cluster has users, these methods succeed only for one of them. */
+/** While authentication is enabled, these methods succeed only for an authenticated user. */
 const METHODS_OF_USERS: ReadonlySet<number> = new Set(
   (['Authenticate', 'Range', 'Put', 'DeleteRange', 'Txn'] as const).map(
     (name) => METHODS[name].number,
@@ -41,10 +44,13 @@ export class Admission {
   /** The length of the largest request, in bytes. */
   readonly bytesMax: number;
   readonly queue: FairQueue;
-  /** The addresses that were refused for lack of a login, and have not succeeded as a user since. The oldest is first. */
+  /**
+   * The addresses that were refused for lack of a login, and have not succeeded as a user since. The oldest address is
+   * first.
+   */
   readonly #refusedAddresses = new Set<string>();
 
-  /** `requestBytesMax` is the setting MAX_REQUEST_BYTES. `FairQueue` describes the other two. */
+  /** `requestBytesMax` is the setting MAX_REQUEST_BYTES. `FairQueue` describes the other two parameters. */
   constructor(
     requestBytesMax: number,
     yieldTurns: (done: () => void) => void,
@@ -69,7 +75,7 @@ export class Admission {
     }
   }
 
-  /** The admission checks no login itself. It goes by the last answers of the cluster to this address. */
+  /** The admission checks no login itself. It relies on the last answers of the cluster to this address. */
   lacksLogin({ address = '' }: Caller): boolean {
     return this.#refusedAddresses.has(address);
   }
@@ -88,12 +94,12 @@ export class Admission {
       : this.queue.enter(lane, address, connection, bytes);
   }
 
-  /** Call it when the cluster has carried out a request. `method` is a number. */
+  /** Call this method when the cluster has carried out a request. `method` is a number. */
   recordSuccess({ address = '' }: Caller, method: number): void {
     if (METHODS_OF_USERS.has(method)) this.#refusedAddresses.delete(address);
   }
 
-  /** Call it when a request has failed. An error that etcd has sent is known only by its text. */
+  /** Call this method when a request has failed. An error that etcd has sent is known only by its text. */
   recordFailure({ address = '' }: Caller, error: { code: string; message: string }): void {
     const { code, message } = error;
     if (!LOGIN_ERRORS.some((each) => code === each || message === ERRORS[each].etcdText)) return;
@@ -121,7 +127,9 @@ export function laneOfKind(kind: RequestKind): Lane {
   }
 }
 
-/** Returns the lane for a call of the API. Its request is not decoded yet, so each transaction counts as a write. */
+/**
+ * Returns the lane for a call of the API. The call's request is not decoded yet, so each transaction counts as a write.
+ */
 export function laneOfMethod({ name, route }: Method): Lane {
   if (typeof route === 'function') return name === 'Txn' ? 'writes' : 'reads';
   return route === 'proxy' ? 'other' : laneOfKind(RequestKind[route]);

@@ -1,15 +1,19 @@
 /**
- * The one place where a process decides whose request goes next (docs/decisions.md#admission). Each address has a fixed
- * *share* of requests that it may have begun. Further requests wait, and the connections of the address take turns.
+ * The one place where a process decides whose request goes next (docs/decisions.md#admission). Each client address has
+ * a fixed *share*: a limit on the size of its requests in progress. Further requests wait, and the connections of the
+ * address take turns.
  *
  * The room of a finished request is reused only in the next *round*, and between two rounds the process runs several
  * turns of its event loop. Node reads megabytes from one caller in a turn, but accepts only one connection. So without
- * rounds, a flood of quick requests would make every turn long, and all others would wait for seconds.
+ * rounds, a flood of quick requests would make every turn long, and all other callers would wait for seconds.
  */
 
-/** An address may begin a request while those that it has begun are smaller than this. So one of any size fits. */
+/**
+ * An address may begin a request while its requests in progress take fewer bytes than this. So a single request of any
+ * size fits.
+ */
 export const SHARE_BYTES = 4 * 1024 * 1024;
-/** A request counts with at least this size, so a share has room for 1,024 small ones. */
+/** A request counts with at least this size, so a share has room for 1,024 small requests. */
 export const REQUEST_BYTES_MIN = 4 * 1024;
 
 /** An address has one share in each lane, so that slow writes or logins do not delay the renewal of a lease. */
@@ -18,14 +22,19 @@ export type Lane = 'writes' | 'reads' | 'logins' | 'other';
 /** The place of one request in the queue. */
 export interface Ticket {
   readonly isWaiting: boolean;
-  /** Set it while the request waits. It is called in the request's turn, and must not throw. */
+  /**
+   * The callback for a waiting request, which the caller sets. It is called in the request's turn, and must not throw.
+   */
   onTurn: (() => void) | null;
-  /** Call it when the request has its answer, or is given up. It runs no callback. Further calls do nothing. */
+  /**
+   * Call this method when the request has its answer, or is given up. The method runs no callback. Further calls do
+   * nothing.
+   */
   leave(): void;
 }
 
 class Share {
-  /** The requests that have begun, including those that have finished in this round. */
+  /** The size of the requests that have begun, including requests that have finished in this round. */
   usedBytes = 0;
   finishedBytes = 0;
   /** The waiting requests of each connection, the oldest first. The order of the map is the order of the turns. */
@@ -94,7 +103,10 @@ export class FairQueue {
     return entry;
   }
 
-  /** Call it from `onTurn`. It runs `task` when all requests of this round have had their turn, so they can go on as a batch. */
+  /**
+   * Call this method from `onTurn`. It runs `task` when all requests of this round have had their turn, so that these
+   * requests can continue as a batch.
+   */
   afterTurns(task: () => void): void {
     this.#tasksAfterTurns.push(task);
   }
@@ -142,7 +154,7 @@ function giveTurns(share: Share): void {
     if (share.usedBytes >= SHARE_BYTES) return;
     const entry = line.values().next().value as Entry;
     stopWaiting(entry);
-    // The connection moves behind all others, where this loop finds it again.
+    // The connection moves behind all other connections, where this loop finds it again.
     if (lines.delete(connection)) lines.set(connection, line);
     share.usedBytes += entry.bytes;
     entry.onTurn?.();

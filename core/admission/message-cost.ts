@@ -1,6 +1,6 @@
 /**
  * Finds what a request would cost before it is decoded. Two bytes of Protocol Buffers can become an object of several hundred
- * bytes, and a few thousand can be nested more deeply than the stack allows.
+ * bytes, and a few thousand bytes can be nested more deeply than the stack allows.
  */
 import { NESTED_FIELDS, REQUEST_TYPES } from '#proto/generated/shapes.js';
 import { DELIMITED, MalformedMessage, MessageReader } from '../protobuf/index.js';
@@ -13,7 +13,10 @@ export const UNCHECKED_BYTES_MAX = 256;
 /** About the memory of a decoded field, and of a nested message. */
 const FIELD_BYTES = 128;
 const OBJECT_BYTES = 4 * FIELD_BYTES;
-/** Enough for a transaction of 10,000 puts, the highest MAX_TXN_OPS. With the default, a node accepts far less. */
+/**
+ * Enough for a transaction of 10,000 puts, the highest MAX_TXN_OPS. With the default of that setting, a node accepts
+ * far fewer operations.
+ */
 const DECODED_BYTES_MAX = 16 * 1024 * 1024;
 /** etcd allows 128 transactions within each other, and each takes two levels. */
 export const DEPTH_MAX = 400;
@@ -66,7 +69,7 @@ export function decodedBytes(
   return bytes;
 }
 
-/** The same for a request of the gRPC method `path`. It is 0 for a short one. */
+/** Returns `decodedBytes` for a request of the gRPC method `path`, or 0 for a short request. */
 export function requestMemory(path: string, payload: Uint8Array): number {
   return payload.length <= UNCHECKED_BYTES_MAX ? 0 : decodedBytes(requestShape(path), payload);
 }

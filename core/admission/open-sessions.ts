@@ -58,7 +58,7 @@ export class OpenSessions {
     return null;
   }
 
-  /** Replaces the placeholder with the id of the new session, or frees it if the request has failed. */
+  /** Replaces the placeholder with the id of the new session, or frees the placeholder if the request has failed. */
   trackReply({ address, placeholders }: ConnectionSessions, { id, session }: Reply): void {
     const key = placeholders.get(id);
     if (key === undefined) return;

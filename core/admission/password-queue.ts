@@ -1,10 +1,11 @@
 /**
- * The queue of logins that wait for their password check. It makes guessing slow, without locking an account or
+ * The queue of logins that wait for their password check. The queue makes guessing slow, without locking an account or
  * delaying other users:
  * - Client addresses are served round-robin, and so are the user names of one address.
  * - After a wrong password, logins of that user from that address pause, with exponential backoff.
  * - Clients with different certificates count as different sources, because they may share a load balancer's address.
- * - A repeat of the last wrong password causes no pause. It comes from a client that still has an old password.
+ * - A repeat of the last wrong password causes no pause. Such a repeat comes from a client that still has an old
+ *   password.
  */
 
 export interface Attempt {
@@ -12,18 +13,18 @@ export interface Attempt {
   /** The name in the certificate of the client, if it has one. */
   readonly certificate?: string | undefined;
   readonly user: string;
-  /** The password, to recognise a repeat. Without it, each failure counts as a new guess. */
+  /** The password, to recognise a repeat. If the password is missing, each failure counts as a new guess. */
   readonly password?: string | undefined;
 }
 
 /** Half of the requests that a proxy may have in flight at a node, so that waiting logins leave room for other requests. */
 export const WAITING_MAX = 4_096;
-/** The pause after the first wrong password. Each further one doubles it. */
+/** The pause after the first wrong password. Each further wrong password doubles the pause. */
 const PAUSE_MS_MIN = 50;
 export const PAUSE_MS_MAX = 1_000;
-/** Wrong passwords are forgotten after this time without another one. */
+/** Wrong passwords are forgotten after this time without another wrong password. */
 const FORGET_AFTER_MS = 60_000;
-/** The limit on remembered pauses. Checks are slow, so a node does not reach it within `FORGET_AFTER_MS`. */
+/** The limit on remembered pauses. Checks are slow, so a node does not reach this limit within `FORGET_AFTER_MS`. */
 const PAUSES_MAX = 10_000;
 
 interface Pause {
@@ -70,7 +71,7 @@ export class PasswordQueue<Item extends Attempt> {
 
   /**
    * Queues an attempt, and returns null. If the queue is full, it removes and returns an attempt that the caller must
-   * reject: the oldest one of the address and user with the most waiting attempts.
+   * reject: the oldest attempt of the address and user with the most waiting attempts.
    */
   add(item: Item): Item | null {
     const source = this.#sources.get(sourceKey(item)) ?? {
@@ -120,7 +121,8 @@ export class PasswordQueue<Item extends Attempt> {
     const last = this.#findPause(userKey(item), now);
     const isRepeat = password !== undefined && password === last?.password;
     const ms = isRepeat ? last.ms : Math.min(PAUSE_MS_MAX, 2 * (last?.ms ?? PAUSE_MS_MIN / 2));
-    // A repeat may have been checked at the same time as the first guess. It must not shorten that guess's pause.
+    // A repeat may have been checked at the same time as the first guess. The repeat must not shorten that guess's
+    // pause.
     const until = isRepeat ? Math.max(now, last.until) : now + ms;
     this.#storePauseAndFlipOrder(userKey(item), { ms, until, password }, now);
     this.#storePauseAndFlipOrder(sourceKey(item), { ms: 0, until: now, password: undefined }, now);
@@ -146,7 +148,10 @@ export class PasswordQueue<Item extends Attempt> {
     return taken;
   }
 
-  /** Returns whether the attempt may start. During a pause it may not, and `#resumeAt` is lowered to the pause's end. */
+  /**
+   * Returns whether the attempt may start. During a pause, the result is false, and `#resumeAt` is lowered to the
+   * pause's end.
+   */
   #checkPause(item: Item, now: number): boolean {
     const key = userKey(item);
     const pause = this.#findPause(key, now);

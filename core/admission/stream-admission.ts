@@ -1,9 +1,10 @@
 /**
- * Takes the frames of one envelope stream through the admission, at a node and at a proxy. Behind it, each request has
- * a known kind, an id of its own and a checked size, and each credit or cancellation belongs to an open call.
+ * Takes the frames of one envelope stream through the admission, at a node and at a proxy. After the admission, each
+ * request has a known kind, an id of its own and a checked size, and each credit or cancellation belongs to an open
+ * call.
  *
- * A request keeps its place in the fair queue until its first reply. Credits, cancellations and pings never wait. They
- * are counted: a client that sends more of them than its calls explain loses its connection.
+ * A request keeps its place in the fair queue until its first reply. Credits, cancellations and pings never wait. These
+ * control frames are counted: a client that sends more control frames than its calls justify loses its connection.
  */
 import { METHODS, methodWithNumber } from '../api/methods.js';
 import { TokenBucket } from '../collections/token-bucket.js';
@@ -35,7 +36,10 @@ export interface StreamAdmissionPorts {
 export interface StreamSender {
   /** Names the TCP connection, which may have several streams. */
   readonly connection: string;
-  /** A proxy has queued its clients itself. None of them may make the others wait, or close their stream. */
+  /**
+   * True if the sender is a proxy, which has queued its clients' requests itself. No client of a proxy may make the
+   * other clients wait, or get their shared stream closed.
+   */
   readonly isProxy: boolean;
 }
 
@@ -47,11 +51,14 @@ interface UnansweredCall extends Pick<Request, 'caller' | 'method'> {
   isCancelled?: boolean;
 }
 
-/** Each request and each message explains a credit and a cancellation, which may cross the end of the call. */
+/**
+ * Each request and each message allows the client two control frames, a credit and a cancellation, even if they arrive
+ * after the end of the call. Such frames are called explained.
+ */
 const FRAMES_PER_MESSAGE = 2;
-/** Calls that have ended explain at most this many, so that a client cannot save up for a flood. */
+/** Calls that have ended explain at most this many frames, so that a client cannot save up for a flood. */
 const SAVED_FRAMES_MAX = 32_768;
-/** The frames that need no explanation, such as pings. */
+/** The rate limit for frames that no call explains, such as pings. */
 const FRAME_BURST = 1_000;
 const FRAMES_PER_SECOND = 100;
 /** The size of one chunk from a socket. */
@@ -64,7 +71,7 @@ const KINDS: ReadonlySet<number> = new Set(Object.values(RequestKind));
 const WITHOUT_TICKET: UnansweredCall = { ticket: null, bytes: 0, method: 0 };
 
 export class StreamAdmission {
-  /** The memory of the unanswered requests. The transport must count it in the pool. */
+  /** The memory of the unanswered requests. The transport must count this memory in the pool. */
   unansweredBytes = 0;
   readonly #admission: Admission;
   readonly #sender: StreamSender;
@@ -95,7 +102,10 @@ export class StreamAdmission {
     return this.#waitingCount > 0;
   }
 
-  /** A message with more credits, cancellations and pings for earlier calls is certainly an abuse. */
+  /**
+   * The limit for pings, and for credits and cancellations of earlier calls, in one message. A message with more is
+   * certainly an abuse.
+   */
   get controlFramesMax(): number {
     return this.#sender.isProxy
       ? Infinity
@@ -163,7 +173,7 @@ export class StreamAdmission {
 
   #enter(request: Request, size: number): void {
     const { id, kind, method, caller = ANONYMOUS } = request;
-    // In another share, a write could overtake an earlier one that waits.
+    // In another share, a write could overtake an earlier write that waits.
     if (!this.hasWaiting) this.#lacksLogin = this.#admission.lacksLogin(caller);
     const { connection } = this.#sender;
     const ticket = this.#admission.enter(
@@ -201,7 +211,10 @@ export class StreamAdmission {
     if (this.#batch.push(request) === 1) this.#admission.queue.afterTurns(() => this.#flush());
   }
 
-  /** Handles a credit or a cancellation. Only the first one of a message for a running stream is not counted. */
+  /**
+   * Handles a credit or a cancellation. Returns false if the frame must be counted. In each message, only the first
+   * such frame for each streaming call is free.
+   */
   #steer(frame: Request, steered: Set<number>): boolean {
     const { id, kind } = frame;
     const call = this.#unanswered.get(id);
@@ -238,7 +251,10 @@ export class StreamAdmission {
   }
 }
 
-/** The bytes of a request are views, and keep its whole message in memory, where nobody counts it. A login may wait for minutes. */
+/**
+ * The bytes of a request are views into the received message. They keep that whole message in memory, and no limit
+ * counts that memory. A login may wait for minutes.
+ */
 function wouldPinMessage({ kind, payload, position }: Request): boolean {
   return (
     kind === RequestKind.login ||

@@ -1,7 +1,7 @@
 /**
  * The table of all errors that a client can get. Nodes, proxies and the library name an error by its code, which does
- * not change between releases. Its row says whether a retry can help, and which gRPC status and text a client of etcd's
- * API gets.
+ * not change between releases. An error's row says whether a retry can help, and which gRPC status and text a client of
+ * etcd's API gets.
  */
 
 /** The gRPC status codes that the table uses. */
@@ -31,7 +31,10 @@ export interface ErrorRule {
    */
   readonly outcome: 'refused' | 'not-done';
   readonly status: Status;
-  /** etcd's clients compare the text, so they get exactly this one. It is null if etcd has no such error. */
+  /**
+   * etcd's text for this error. etcd's clients compare the text, so they get exactly this text. Null if etcd has no
+   * such error.
+   */
   readonly etcdText: string | null;
 }
 
@@ -48,7 +51,10 @@ const notDone = ruleBuilder('not-done');
 export const ERRORS = {
   // Routing and connections.
   'no-leader': notDone('unavailable', 'request timed out'),
-  /** There is no leader, and the call must not wait for one: it has the metadata `hasleader`, or is a keep-alive. */
+  /**
+   * There is no leader, and the call must not wait for a leader: the call has the metadata `hasleader`, or is a
+   * keep-alive.
+   */
   'leader-required': notDone('unavailable', 'no leader'),
   /** The proxy is cut off from the cluster, so it ends other streams and logins. */
   'cut-off': notDone('unavailable'),
@@ -61,15 +67,17 @@ export const ERRORS = {
   /** The client was closed. */
   closed: notDone('unavailable', 'server stopped'),
   cancelled: notDone('cancelled'),
-  /** The request was in flight at two nodes when they crashed, so it may be the cause. */
+  /** The request was in flight at two nodes when they crashed, so the request may have caused the crashes. */
   'nodes-failed': notDone('aborted'),
   internal: notDone('internal'),
   /** The JSON gateway has no such path. */
   'path-not-found': refused('notFound'),
-  /** The nodes belong to two clusters, and the proxy serves neither until an operator ends one. */
+  /** The nodes belong to two clusters, and the proxy serves neither until an operator ends one of the clusters. */
   'two-clusters': notDone('unavailable'),
   'wrong-cluster': refused('failedPrecondition'),
-  /** A watch or a long range can't continue, because the cluster no longer has the history that it began in. */
+  /**
+   * A watch or a long range can't continue, because the cluster no longer has the history in which the request began.
+   */
   'cluster-replaced': refused('failedPrecondition'),
 
   // Limits.

@@ -1,6 +1,6 @@
 /**
  * The table of methods, with one row for each method in proto/etcd and in extensions.proto. The library, the proxy and
- * the nodes all read it, so they agree on the number of a method and on where its requests go.
+ * the nodes all read this table, so they agree on the number of a method and on where its requests go.
  */
 import { RPCS, type RangeRequest } from '#proto/generated/messages.js';
 import type { Encodable, Rpc, StringsOf, ViewsOf } from '../protobuf/index.js';
@@ -24,7 +24,7 @@ export type NewResponse<Name extends MethodName> = Encodable<
  * - `read`: to a follower, linearizably. `staleRead`: to any node. All routes but `write` need no deduplication.
  * - `leaderRead`: to the leader, but not through the log.
  * - `login`: to the leader, which checks the password.
- * - `watch`: a stream from a follower, which continues at another one.
+ * - `watch`: a stream from a follower, which continues at another follower after a failure.
  */
 export type Route = 'write' | 'read' | 'staleRead' | 'leaderRead' | 'login' | 'watch';
 
@@ -35,10 +35,10 @@ interface Row<Request> {
   readonly route: Route | 'proxy' | ((request: Request) => Route);
   /**
    * The route if the backend is etcd, if different. With `sentOnce`, the request goes to the leader and is never retried,
-   * because etcd would apply it twice. The methods of `relevo.v1` do not exist there.
+   * because etcd would apply the request twice. The methods of `relevo.v1` do not exist in etcd.
    */
   readonly overEtcd?: Route | 'sentOnce';
-  /** Its paths in etcd's JSON gateway, below /v3/. */
+  /** The method's paths in etcd's JSON gateway, below /v3/. */
   readonly http?: readonly string[];
 }
 
@@ -154,7 +154,10 @@ interface TxnOperation {
   readonly requestTxn?: TxnBranches | undefined;
 }
 
-/** A transaction with nothing but ranges is a read. It may be stale if it has ranges, and all of them allow that. */
+/**
+ * A transaction with nothing but ranges is a read. The read may be stale if there is at least one range, and all ranges
+ * are serializable.
+ */
 function routeTxn(txn: TxnBranches): Route {
   let route: Route | null = null;
   const pending = [txn];

@@ -1,7 +1,7 @@
 /**
  * Restores the key-value pairs that a node has omitted from the response to a put, a delete or a transaction. A node
- * omits them if they are too large for one message, or if the write was a retry. The pairs are still in the history, so
- * the proxy and the library read them with ranges at a fixed revision.
+ * omits the pairs if they are too large for one message, or if the write was a retry. The pairs are still in the
+ * history, so the proxy and the library read the pairs with ranges at a fixed revision.
  *
  * The functions are generators, so that this file does no I/O: they yield a request, and the caller passes the response
  * back. The pairs stay encoded, and in the parts in which they arrive (core/protobuf/parts.ts).
@@ -31,7 +31,10 @@ import {
 } from '../protobuf/index.js';
 import { METHODS } from './methods.js';
 
-/** The fields that hold each method in a transaction. With them, a single request is handled like such an operation. */
+/**
+ * The fields that hold each method in a transaction. With these fields, a single request is handled like an operation
+ * of a transaction.
+ */
 const OPERATION_FIELDS = {
   Put: ['requestPut', 'responsePut'],
   DeleteRange: ['requestDeleteRange', 'responseDeleteRange'],
@@ -43,7 +46,10 @@ export type PairsMethod = keyof typeof OPERATION_FIELDS;
 export const mayOmitPairs = (name: string): name is PairsMethod =>
   Object.hasOwn(OPERATION_FIELDS, name);
 
-/** A generator that yields encoded RangeRequests, and receives the parts of each response. It overwrites these parts. */
+/**
+ * A generator that yields encoded RangeRequests, and receives the parts of each response. The generator overwrites
+ * these parts.
+ */
 export type Reads<Result> = Generator<Uint8Array, Result, readonly Uint8Array[]>;
 
 /** The number of the field for pairs in the response to a range or a put, and to a delete. */
@@ -92,7 +98,7 @@ function removePairs({
   if (responsePut) responsePut.prevKv = undefined;
   if (responseDeleteRange) responseDeleteRange.prevKvs = [];
   if (responseRange) {
-    // `more` without any pairs tells `restoreStep` that they were omitted.
+    // `more` without any pairs tells `restoreStep` that the pairs were omitted.
     responseRange.more ||= responseRange.kvs.length > 0;
     responseRange.kvs = [];
   }
@@ -100,9 +106,9 @@ function removePairs({
 }
 
 /**
- * Adds the omitted pairs to `partialResponse`, and encodes it. Returns null if the results of a transaction's
- * operations are missing too. With `serializable`, any node that has the revision may answer. `reserve` gets the
- * size of any memory that is needed besides the parts, and may throw. Throws a `MalformedMessage`.
+ * Adds the omitted pairs to `partialResponse`, and encodes the complete response. Returns null if the results of a
+ * transaction's operations are missing too. With `serializable`, any node that has the revision may answer. `reserve`
+ * gets the size of any memory that is needed besides the parts, and may throw. Throws a `MalformedMessage`.
  */
 export function* withPairs(
   name: PairsMethod,
@@ -248,7 +254,8 @@ class History {
       return yield* this.#read(range, this.#revisionBefore);
     if (!this.#changes.slice(stepIndex).some(touches))
       return yield* this.#read(range, this.#revisionAfter);
-    // Steps before and after this one changed the range, so no revision shows it. It is rebuilt from both revisions.
+    // Steps before and after this one changed the range, so no revision shows what this step saw. The range is rebuilt
+    // from the revisions before and after the write.
     const keys = { key: range.key, rangeEnd: range.rangeEnd };
     const parts = yield* this.pairsBefore(stepIndex, keys);
     for (const key of this.#putKeys.slice(0, stepIndex)) {
@@ -329,7 +336,7 @@ const COMPARATORS: Readonly<Record<number, (left: Pair, right: Pair) => number>>
   [SortTarget.VALUE]: (left, right) => copies.compare(left.value, right.value),
 };
 
-/** Filters, sorts and limits pairs like a node (core/kv/ranges/range-selection.ts). They must be sorted by key. */
+/** Filters, sorts and limits pairs like a node (core/kv/ranges/range-selection.ts). The pairs must be sorted by key. */
 function selectPairs(pairs: readonly Pair[], range: RangeRequest): RangeResult {
   if (range.countOnly) return { pairs: [], more: false, count: pairs.length };
   const { sortOrder, sortTarget, minModRevision, minCreateRevision } = range;

@@ -9,7 +9,10 @@ import type { Int64 } from '../protobuf/index.js';
 /** All keys from this prefix on belong to the proxies. Each character stands for one byte. */
 export const RECORDS_PREFIX = '\xff\xff\xff\xffrelevo/';
 
-/** The leases of proxies have ids from this on, so that they can be left out of lists. etcd itself chooses larger ids. */
+/**
+ * The leases of proxies have ids from this on, so that these leases can be left out of lists. etcd itself chooses
+ * larger ids.
+ */
 export const FIRST_LEASE = 0xe1e70 * 2 ** 32;
 export const RESERVED_LEASE_COUNT = 2 ** 32;
 
@@ -17,5 +20,5 @@ export function isReservedLease(id: Int64): boolean {
   return id >= FIRST_LEASE && id < FIRST_LEASE + RESERVED_LEASE_COUNT;
 }
 
-/** `npm start` measures a failover by deleting this key. It does not exist, so that changes no data. */
+/** `npm start` measures a failover by deleting this key. The key does not exist, so the deletion changes no data. */
 export const FAILOVER_PROBE_KEY = '\0relevo\0probe';

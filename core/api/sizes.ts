@@ -18,7 +18,9 @@ export const REQUEST_BYTES_CEILING = 32 * MIB;
 /** etcd puts a header of 13 bytes, which holds a request id, in front of each write. One more byte is the tag of the request. */
 const ENTRY_HEADER_BYTES = 13 + 1;
 
-/** The limit for any request of the API, also for one that only reads. Above it, gRPC refuses the message. */
+/**
+ * The limit for any request of the API, also for a request that only reads. Above this limit, gRPC refuses the message.
+ */
 export function receivedBytesMax(requestBytesMax: number): number {
   return requestBytesMax + 512 * KIB;
 }
@@ -30,15 +32,21 @@ export function countedBytesOfWrite(bytes: number): number {
   return ENTRY_HEADER_BYTES + lengthBytes + bytes;
 }
 
-/** The *window* of an envelope stream: what a client or a proxy may have unanswered. It holds further requests back. */
+/**
+ * The *window* of an envelope stream: what a client or a proxy may have unanswered. The sender holds further requests
+ * back.
+ */
 export const WINDOW_REQUESTS = 8_192;
 export const WINDOW_BYTES = 16 * MIB;
 
-/** The most leases in one request of RenewLeases. */
+/** The maximum number of leases in one request of RenewLeases. */
 export const RENEWED_LEASES_MAX = 500;
 
-/** The most revisions in one request of `DescribeRevisions`. */
+/** The maximum number of revisions in one request of `DescribeRevisions`. */
 export const DESCRIBED_REVISIONS_MAX = 500;
 
-/** The most fields and filters in the request for a watch, which a proxy keeps decoded. A normal one has about ten. */
+/**
+ * The maximum number of fields and filters in a watch request, which a proxy keeps decoded. A normal request has about
+ * ten.
+ */
 export const WATCH_PARTS_MAX = 1_024;

@@ -24,7 +24,7 @@ export class DatabaseDamaged extends Error {
   override readonly name = 'DatabaseDamaged';
 }
 
-/** Access to the file. The caller provides it, so that this module does no I/O. */
+/** Access to the file. The caller provides this access, so that this module does no I/O. */
 export interface FileBytes {
   readonly size: number;
   /** Returns exactly these bytes, which are within the file. The caller may keep them. */
@@ -34,7 +34,7 @@ export interface FileBytes {
 export interface StoredEntry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** Where the key is in the file. The value follows it. */
+  /** Where the key is in the file. The value follows the key. */
   readonly offset: number;
   readonly isBucket: boolean;
 }
@@ -48,7 +48,7 @@ const DEPTH_MAX = 64;
 const KEY_BYTES_MAX = 32_768;
 /** This limit bounds the memory for one entry. */
 const VALUE_BYTES_MAX = 256 * 1024 * 1024;
-/** This much of a node is read at once. Entries beyond it are read one by one. */
+/** This much of a node is read at once. Entries beyond that part are read one by one. */
 const READ_AHEAD_BYTES = 64 * 1024;
 
 /** Whether the file begins like a bbolt file. */
@@ -76,7 +76,7 @@ export class DatabaseReader {
     this.#visited = new Uint8Array(Math.ceil(pageCount / 8));
   }
 
-  /** Yields the name and the entries of each bucket (a named tree), in order. Each can be read only once. */
+  /** Yields the name and the entries of each bucket (a named tree), in order. Each bucket can be read only once. */
   *buckets(): Generator<[name: Uint8Array, entries: Iterable<StoredEntry>], void> {
     for (const bucket of checkOrder(this.#entries(this.#readNode(this.#meta.root), 0))) {
       if (!bucket.isBucket || bucket.value.length < BUCKET_BYTES) {
@@ -198,7 +198,7 @@ interface MetaPage {
   readonly transaction: bigint;
 }
 
-/** Throws if the meta page is damaged. bbolt would use the other one, which may silently lose the last writes. */
+/** Throws if the meta page is damaged. bbolt would use the other meta page, which may silently lose the last writes. */
 function readMeta(file: FileBytes, offset: number): MetaPage {
   if (offset + Meta.end > file.size) throw new DatabaseDamaged('it ends within its first pages');
   const page = file.read(offset, Meta.end);
@@ -220,7 +220,7 @@ function readMeta(file: FileBytes, offset: number): MetaPage {
   };
 }
 
-/** Reads a 64-bit number. One above 2^53 is rounded, which is harmless: no later check accepts it. */
+/** Reads a 64-bit number. A number above 2^53 is rounded, which is harmless: no later check accepts such a number. */
 const readUint64 = (view: DataView, at: number): number =>
   view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32;
 

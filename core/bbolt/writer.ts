@@ -24,7 +24,7 @@ export const PAGE_BYTES = 4096;
 /** The list of free pages, which is empty, follows the two meta pages. */
 const FREELIST_PAGE = 2;
 const NO_FLAGS = 0;
-/** A leaf grows by another page, instead of ending, if more than this fraction of it would stay empty. */
+/** A leaf grows by another page, instead of ending, if more than this fraction of the leaf would stay empty. */
 const UNUSED_FRACTION_MAX = 1 / 8;
 /** etcd panics when it deletes a key below a branch with fewer children. */
 const CHILDREN_MIN = 2;
@@ -36,7 +36,7 @@ export interface NewEntry {
 
 export interface NewBucket {
   readonly name: Uint8Array;
-  /** Returns the entries sorted by key. Each call must return the same ones. */
+  /** Returns the entries sorted by key. Each call must return the same entries. */
   entries(): Iterable<NewEntry>;
 }
 
@@ -58,8 +58,8 @@ type Node = { readonly id: number; readonly pages: number } & (
 export const entryOf = (key: Uint8Array, value: Uint8Array): NewEntry => ({ key, value });
 
 /**
- * Computes the root page and the number of pages. The buckets must be sorted by name. It yields after each node, so
- * that the caller can pause.
+ * Computes the root page and the number of pages. The buckets must be sorted by name. This generator yields after each
+ * node, so that the caller can pause.
  */
 export function* computeLayout(buckets: readonly NewBucket[]): Generator<undefined, Layout> {
   let layout = { root: 0, pages: 0 };
@@ -150,8 +150,8 @@ class TreeBuilder {
   }
 
   /**
-   * Yields a node, and its parent if that is full. The last children are kept for the next parent, which needs at least
-   * `CHILDREN_MIN`.
+   * Yields a node, and also the node's parent if the parent is full. The last children are kept for the next parent,
+   * which needs at least `CHILDREN_MIN`.
    */
   *#emit(node: Node, key: Uint8Array, level: number): Generator<Node, void> {
     this.nextPage += node.pages;

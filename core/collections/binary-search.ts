@@ -3,7 +3,10 @@
  * arrays.
  */
 
-/** Returns the position of the first number above `value` in an ascending list, or its length if there is none. */
+/**
+ * Returns the position of the first number above `value` in an ascending list, or the list's length if there is no such
+ * number.
+ */
 export function upperBound(ascending: readonly number[], value: number): number {
   return binarySearch(0, ascending.length, (at) => (ascending[at] as number) > value);
 }

@@ -1,6 +1,6 @@
 /**
- * Joins byte arrays. Pure code needs this in place of Node's `Buffer.concat`, because it also runs in a browser. A single
- * part is returned without a copy.
+ * Joins byte arrays. Pure code needs this function in place of Node's `Buffer.concat`, because pure code also runs in a
+ * browser. A single part is returned without a copy.
  */
 export function concatenate(parts: readonly Uint8Array[]): Uint8Array {
   const only = parts[0];

@@ -1,6 +1,6 @@
 /**
- * A binary heap with the smallest key first. Items wait in it until a growing value, such as a time or a revision,
- * reaches their key. Entries store their index, so any of them can be removed. Equal keys keep their order.
+ * A binary heap with the smallest key first. Items wait in the heap until a growing value, such as a time or a revision,
+ * reaches their key. Entries store their index, so any entry can be removed. Equal keys keep their order.
  */
 
 /** The handle that `add` returns, and that `remove` takes. */
@@ -40,7 +40,8 @@ export class Heap<Item> {
     entry.index = -1;
     const last = this.#entries.pop();
     if (last === undefined || last === entry) return;
-    // The last entry fills the hole. It may belong above or below it, so at most one of the two sifts moves it.
+    // The last entry fills the hole. That entry may belong above or below the hole, so at most one of the two sifts
+    // moves the entry.
     this.#placeAt(last, index);
     this.#siftUp(last);
     this.#siftDown(last);

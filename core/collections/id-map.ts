@@ -1,9 +1,9 @@
 /**
  * A map from ids to values, for data that changes all the time, such as pending requests.
  *
- * V8's `Map` replaces its table after a number of changes, and the old table refers to the new one. Once a table is in
- * the old generation, it keeps all later tables and their values alive until the next full garbage collection. That
- * costs a busy client a third of its CPU time.
+ * V8's `Map` replaces its table after a number of changes, and the old table refers to the new table. Once a table is
+ * in the old generation, that table keeps all later tables and their values alive until the next full garbage
+ * collection. That costs a busy client a third of its CPU time.
  *
  * This map replaces its table only to grow. It uses open addressing with linear probing, and a deletion closes the gap
  * (Knuth, The Art of Computer Programming, vol. 3, 6.4, algorithms L and R).
@@ -14,7 +14,7 @@ const BITS_MIN = 3;
 const FREE_SLOT = -1;
 /**
  * 2^32 divided by the golden ratio (Knuth, 6.4: Fibonacci hashing). It spreads consecutive ids over the table.
- * Otherwise they would form one long run of used slots, and each deletion would have to walk through it.
+ * Otherwise these ids would form one long run of used slots, and each deletion would have to walk through that run.
  */
 const HASH_MULTIPLIER = 0x9e3779b1;
 
@@ -54,7 +54,8 @@ export class IdMap<Value> {
     const mask = ids.length - 1;
     let gap = this.#findSlot(id);
     if (ids[gap] === FREE_SLOT) return false;
-    // Entries after the gap that belong before it move into it. Otherwise `get` would no longer find them.
+    // An entry after the gap moves into the gap if its search begins at or before the gap. Otherwise `get` would no
+    // longer find that entry.
     for (let slot = (gap + 1) & mask; ids[slot] !== FREE_SLOT; slot = (slot + 1) & mask) {
       const otherId = ids[slot] ?? FREE_SLOT;
       // An entry stays if its search begins after the gap. The mask makes the distances wrap around.

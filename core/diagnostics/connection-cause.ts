@@ -6,8 +6,8 @@
 import { isPublicAddress } from './public-address.js';
 
 /**
- * The result of a TCP connection attempt. It is `silent` if nothing came back, and `refused` if the host answered that
- * no process listens. `no-name` means that the DNS lookup failed.
+ * The result of a TCP connection attempt. The state is `silent` if nothing came back, and `refused` if the host
+ * answered that no process listens. `no-name` means that the DNS lookup failed.
  */
 export type PortState = 'open' | 'refused' | 'silent' | 'no-route' | 'no-name';
 
@@ -15,7 +15,7 @@ export interface Destination {
   readonly kind: 'node' | 'proxy';
   readonly host: string;
   readonly port: number;
-  /** Another port of the same process, which shows whether its host is up. It is null if there is none. */
+  /** Another port of the same process, which shows whether the host is up. Null if the process has no other port. */
   readonly otherPort: number | null;
 }
 

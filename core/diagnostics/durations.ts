@@ -1,12 +1,12 @@
 /**
- * A histogram of durations, as plain data. Pure code can't import the Prometheus client, so it counts here. The process
- * converts the counts to metrics when they are scraped.
+ * A histogram of durations, as plain data. Pure code can't import the Prometheus client, so pure code counts in this
+ * histogram. The process converts the counts to metrics when Prometheus scrapes it.
  */
 
 export interface Durations {
   /** The upper bounds of the buckets, in ms. Longer durations go into one more bucket. */
   readonly boundsMs: readonly number[];
-  /** The number of durations in each bucket. Unlike the buckets of Prometheus, they are not cumulative. */
+  /** The number of durations in each bucket. Unlike the buckets of Prometheus, these buckets are not cumulative. */
   readonly buckets: number[];
   count: number;
   sumMs: number;

@@ -1,7 +1,7 @@
 /**
- * Tracks one outage: the time during which a process can't connect to another one. It keeps the latest cause, and
- * decides when that is logged. So a long outage does not flood the log, and the start of a cluster causes no warnings.
- * Times are in ms.
+ * Tracks one outage: the time during which a process can't connect to another process. This class keeps the latest
+ * cause, and decides when that cause is logged. So a long outage does not flood the log, and the start of a cluster
+ * causes no warnings. Times are in ms.
  */
 import type { Cause } from './connection-cause.js';
 
@@ -10,13 +10,19 @@ export interface DialFailure {
   readonly message: string;
   /** True if the other side has rejected the handshake. The reason was logged at that time. */
   readonly isRejection: boolean;
-  /** At an open port, a timeout means that the other side is slow, and not that the setup is wrong. */
+  /**
+   * True if the attempt timed out. At an open port, a timeout means that the other side is slow, and not that the setup
+   * is wrong.
+   */
   readonly isTimeout: boolean;
   /** The number of failed attempts in a row. */
   readonly count: number;
 }
 
-/** Hosts start one after another, so an outage causes a warning only after this time, unless it is a misconfiguration. */
+/**
+ * Hosts start one after another, so an outage causes a warning only after this time, unless the cause is a
+ * misconfiguration.
+ */
 const WARN_AFTER_MS = 60_000;
 const WARNING_INTERVAL_MS = 600_000;
 const LOGGED_CAUSES_MAX = 8;
@@ -26,7 +32,10 @@ export class Outage {
   #cause: Cause | null = null;
   /** The number of failed attempts when the port was first seen open, or null while it is not open. */
   #failuresWhenPortOpened: number | null = null;
-  /** All causes logged so far. The last one is not enough, because a host that is down alternates between two errors. */
+  /**
+   * All causes logged so far. Remembering only the last cause is not enough, because a host that is down alternates
+   * between two errors.
+   */
   readonly #loggedCauses = new Set<string>();
   #warnedAt: number | null = null;
 
@@ -39,12 +48,15 @@ export class Outage {
     return this.#cause;
   }
 
-  /** If true, the log must also say when the outage is over. */
+  /** True if a warning was logged. The log must then also say when the outage is over. */
   get hasWarned(): boolean {
     return this.#warnedAt !== null;
   }
 
-  /** Records a cause that a probe of the port has found. Returns the level at which to log it, or null if no line is due. */
+  /**
+   * Records a cause that a probe of the port has found. Returns the level at which to log the cause, or null if no line
+   * is due.
+   */
   recordProbe(cause: Cause, now: number): 'info' | 'warn' | null {
     this.#failuresWhenPortOpened = null;
     return this.#recordCause(cause, now);

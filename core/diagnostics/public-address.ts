@@ -1,6 +1,6 @@
 /**
  * Distinguishes public IP addresses from private ones. Using the public address of a cloud host is a common mistake, so
- * error messages point it out.
+ * error messages point that mistake out.
  */
 
 /** Matches 0.0.0.0/8, and private (RFC 1918), shared (RFC 6598), loopback and link-local addresses. */

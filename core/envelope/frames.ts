@@ -11,7 +11,7 @@ export const STATE_INTERVAL_MS = 100;
 
 export type { ErrorCode };
 
-/** Copies of the enums that envelope.proto describes. The generated ones import a package, which core/ must not do. */
+/** Copies of the enums that envelope.proto describes. The generated enums import a package, which core/ must not do. */
 export const RequestKind = {
   write: 1,
   read: 2,
@@ -46,9 +46,11 @@ export interface Caller {
   readonly token?: string | undefined;
   /** The IP address of the client, or undefined if a server sends the request for itself. */
   readonly address?: string | undefined;
-  /** The name in the client's certificate, or undefined if it has none. */
+  /** The name in the client's certificate, or undefined if the client has no certificate. */
   readonly certificate?: string | undefined;
-  /** Identifies the client's connection within this process, for its turns in the fair queue. It is never sent. */
+  /**
+   * Identifies the client's connection within this process, for its turns in the fair queue. This field is never sent.
+   */
   readonly connection?: string | undefined;
 }
 
@@ -82,15 +84,15 @@ export interface Request {
   /** Flow control: how many messages may come until a `grant` allows more. 0 opens a call without a limit. */
   credit: number;
   caller?: Caller | undefined;
-  /** The caller is that of the previous request. Only the codec sets this, in its own copy. */
+  /** True if the caller is the same as in the previous request. Only the codec sets this, in its own copy. */
   sameCaller?: boolean | undefined;
-  /** The resume token of the last message that the client got, or undefined if it got none. */
+  /** The resume token of the last message that the client got, or undefined if the client got no message. */
   position?: Uint8Array | undefined;
-  /** The proxy opens or uses a session of its own. */
+  /** True if the proxy opens or uses a session of its own. */
   inProxySession?: boolean | undefined;
 }
 
-/** The bytes of a request that its client chooses. They count for the limits on requests in flight. */
+/** The bytes of a request that its client chooses. These bytes count for the limits on requests in flight. */
 export function countedRequestBytes({
   payload,
   caller,
@@ -111,13 +113,15 @@ export interface Reply {
   linearizable: boolean;
   more: boolean;
   leader: number;
-  /** How many messages of the call came before this reply. For a watch it is at most 1. */
+  /** How many messages of the call came before this reply. For a watch, this number is at most 1. */
   number: number;
   /** A resume token: with it, any node can continue the call after this message. */
   position: Uint8Array;
-  /** `payload` and `position` are those of the previous reply. Only the codec sets this, in its own copy. */
+  /**
+   * True if `payload` and `position` are the same as in the previous reply. Only the codec sets this, in its own copy.
+   */
   sameData?: boolean | undefined;
-  /** The request succeeded, but `payload` omits the key-value pairs that it read (core/api/omitted-pairs.ts). */
+  /** True if the request succeeded, but `payload` omits the key-value pairs that it read (core/api/omitted-pairs.ts). */
   pairsOmitted?: boolean | undefined;
 }
 
@@ -149,24 +153,32 @@ export interface NodeState {
   dataLimitBytes: number;
   /** Whether requests need a user. It is absent while the node does not know that yet. */
   authEnabled?: boolean | undefined;
-  /** Describes how the state of the node differs from that of another one. It is absent if they agree. */
+  /**
+   * Describes how the state of the node differs from the state of another node. The field is absent if the states
+   * agree.
+   */
   stateDifference?: string | undefined;
-  /** Present while the node cannot connect to some of its peers. The process adds it, not the replica. */
+  /** Present while the node cannot connect to some of its peers. The process adds this field, not the replica. */
   connectionProblems?: ConnectionProblems | undefined;
-  /** Identifies the history of the data, to tell a wiped cluster from the earlier one. It is 0 until it is known. */
+  /**
+   * Identifies the history of the data, to tell a wiped cluster from the earlier cluster. The value is 0 until the
+   * origin is known.
+   */
   origin?: number | undefined;
-  /** This leader limits the rate of writes, so a write that waits long is no sign of a failure. */
+  /** True if this leader limits the rate of writes. Then a write that waits long is no sign of a failure. */
   isThrottling?: boolean | undefined;
   /** The part of `dataBytes` that compactions can free. */
   historyBytes?: number | undefined;
-  /** The time of the oldest readable revision, since 1970. Absent if it has none, or nothing is compacted. */
+  /**
+   * The time of the oldest readable revision, since 1970. Absent if that revision has no time, or nothing is compacted.
+   */
   historyStartMs?: number | undefined;
   /** The number of keys, and the time of the newest write in the history, if any, since 1970. */
   keys?: number | undefined;
   lastWriteMs?: number | undefined;
   /** How long an election may take. */
   electionTimeoutMs?: number | undefined;
-  /** How long the node waits for a silent leader. Members of etcd do not report it. */
+  /** How long the node waits for a silent leader. Members of etcd do not report this timeout. */
   timeout?: LeaderTimeout | undefined;
 }
 
@@ -200,7 +212,10 @@ export interface Welcome {
   hasLocalSessions?: boolean | undefined;
 }
 
-/** A session may have this many sequence numbers from its oldest unanswered write on. The nodes keep their answers. */
+/**
+ * A session may have this many sequence numbers from its oldest unanswered write on. The nodes keep the answers to
+ * these writes.
+ */
 export const UNANSWERED_WRITES_MAX = 4096;
 
 export const NO_BYTES = new Uint8Array(0);
@@ -214,8 +229,8 @@ export function countsTowardRequestsMax(kind: RequestKind): boolean {
 }
 
 /**
- * Whether a healthy node may keep this request waiting for minutes: for a revision, or for its password check. It must
- * then be cancelled if its caller leaves. Other requests are answered before a cancellation would arrive.
+ * Whether a healthy node may keep this request waiting for minutes: for a revision, or for its password check. Such a
+ * request must be cancelled if its caller leaves. Other requests are answered before a cancellation would arrive.
  */
 export function mayWaitLong({ kind, minRevision }: Pick<Request, 'kind' | 'minRevision'>): boolean {
   if (kind === RequestKind.login || kind === RequestKind.staleRead) return true;
@@ -233,12 +248,15 @@ export function effectiveTimeoutMs({ timeoutMs, method }: Request, defaultMs: nu
   return Math.min(timeoutMs > 0 ? timeoutMs : defaultMs, max);
 }
 
-/** The server's timeout is shorter than the caller's by this margin, so that its definite failure arrives in time. */
+/**
+ * The server's timeout is shorter than the caller's by this margin, so that the server's definite failure arrives in
+ * time.
+ */
 const TIMEOUT_MARGIN_MS_MAX = 250;
 
 /** Returns the `timeoutMs` for a request whose caller waits for this time. */
 export function serverTimeoutMs(remainingMs: number): number {
-  // A call with little time gives up only a tenth of it.
+  // A call with little time gives up only a tenth of that time.
   const marginMs = Math.min(TIMEOUT_MARGIN_MS_MAX, remainingMs / 10);
   const timeoutMs = Math.max(1, Math.ceil(remainingMs - marginMs));
   // No call needs more time than the download of a snapshot. The limit also keeps the value within 32 bits.
@@ -303,8 +321,8 @@ export function needsLogin({ code }: Reply): boolean {
 
 /**
  * Whether an earlier attempt of this refused write may have been applied. Only the session's owner gets the stored
- * result of that attempt, and a client needs a login to prove ownership. A proxy needs none for its own session.
- * Limits are checked before that result is looked up, and the earlier attempt may have met a process with higher ones.
+ * result of that attempt, and a client needs a login to prove ownership. A proxy needs no login for its own session.
+ * Limits are checked before that result is looked up, and the earlier attempt may have met a process with higher limits.
  */
 export function hidesEarlierAttempt(
   { kind, inProxySession }: Pick<Request, 'kind' | 'inProxySession'>,
@@ -315,7 +333,7 @@ export function hidesEarlierAttempt(
   return inProxySession !== true && needsLogin(reply);
 }
 
-/** The bytes of a decoded request are views, and keep its whole message in memory. Those of the copy are its own. */
+/** The bytes of a decoded request are views, and keep its whole message in memory. The copy has its own bytes. */
 export function copyRequest(request: Request): Request {
   const { payload, position } = request;
   return {

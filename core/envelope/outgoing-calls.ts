@@ -1,9 +1,9 @@
 /**
- * Tracks the calls that a client or a proxy has opened on one connection. It gives each call an id, respects the
+ * Tracks the calls that a client or a proxy has opened on one connection. This class gives each call an id, respects the
  * server's limits, and collects outgoing frames into a batch.
  *
- * A long range or a watch gets several messages before its result. Credit is their flow control: the number of further
- * messages that the server may send.
+ * A long range or a watch gets several messages before its result. Credit is the flow control of such calls: the number
+ * of further messages that the server may send.
  */
 import { emptyRequest, RequestKind, type Reply, type Request, type Welcome } from './frames.js';
 import { IdMap } from '../collections/id-map.js';
@@ -33,7 +33,7 @@ export interface OutgoingCall {
   heldCredit: number;
   /** The token with which any node can resume the call. It is undefined if the call starts from the beginning. */
   position: StoredPosition;
-  /** A watch has no end, so it counts as answered with its first message. */
+  /** True for a watch. A watch has no end, so it counts as answered with its first message. */
   readonly isWatch: boolean;
   /** True while the call counts towards the limits on unanswered requests. Only `OutgoingCalls` changes it. */
   isUnanswered: boolean;
@@ -46,9 +46,11 @@ export class OutgoingCalls<Call extends OutgoingCall> {
   /** The open calls by id. A reply with an id that is not here is late, and is ignored. */
   readonly open = new IdMap<Call>();
   unansweredBytes = 0;
-  /** Since when the server owes a reply and has sent none, in ms. The user of this class resets it at each reply. */
+  /**
+   * Since when the server owes a reply and has sent none, in ms. The user of this class resets this time at each reply.
+   */
   quietSince = 0;
-  /** The ids of withdrawn calls. They count towards the server's limit until it answers them. */
+  /** The ids of withdrawn calls. These calls count towards the server's limit until the server answers them. */
   readonly #withdrawn = new Set<number>();
   unanswered = 0;
   #requestsMax = 0;
@@ -57,7 +59,7 @@ export class OutgoingCalls<Call extends OutgoingCall> {
   /** The frames since the last `takeBatch`, in order. */
   batch: Request[] = [];
 
-  /** Starts a new connection with the limits in the server's Welcome. A limit of 0 means that there is none. */
+  /** Starts a new connection with the limits in the server's Welcome. A limit of 0 means no limit. */
   connected({ requestsMax, bytesMax }: Pick<Welcome, 'requestsMax' | 'bytesMax'>): void {
     this.#requestsMax = requestsMax;
     this.#bytesMax = bytesMax;
@@ -108,7 +110,10 @@ export class OutgoingCalls<Call extends OutgoingCall> {
     if (this.open.delete(id)) this.#markAnswered(call);
   }
 
-  /** Removes a call before its result has arrived. It counts towards the limit on requests until then. */
+  /**
+   * Removes a call before its result has arrived. The call counts towards the limit on requests until the result
+   * arrives.
+   */
   withdraw(id: number, call: Call): void {
     this.end(id, call);
     this.#withdrawn.add(id);

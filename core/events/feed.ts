@@ -3,7 +3,7 @@ import { isTraffic } from './phrase.js';
 
 /**
  * Appends a line. A full feed drops its oldest line about traffic, so that requests push no election out. Readers count
- * the new lines from the end, so the newer half stays as it is.
+ * the new lines from the end, so no line is dropped from the newer half of the feed.
  */
 export function addToFeed<Line extends { readonly kind: string }>(
   feed: Line[],

@@ -1,9 +1,10 @@
 /**
- * Decides which events appear one by one, and counts the others. Requests, log entries and repeated warnings all pass it.
+ * Decides which events appear one by one, and counts the others. Requests, log entries and repeated warnings all pass
+ * this limiter.
  *
- * Each *topic*, such as the reads of a proxy, has its own limits, so that a flood of one topic hides no other. A topic
- * that exceeds them is counted from then on, with a summary now and then, until it pauses. Times are in ms, from a
- * monotonic clock. docs/decisions.md#events has the reasons.
+ * Each *topic*, such as the reads of a proxy, has its own limits, so that a flood of one topic hides no other topic.
+ * After a topic has exceeded its limits, its events are only counted and periodically summarised, until the events
+ * pause. Times are in ms, from a monotonic clock. docs/decisions.md#events has the reasons.
  */
 import { TokenBucket } from '../collections/token-bucket.js';
 
@@ -20,7 +21,7 @@ export interface EventLimits {
   readonly longTerm: Rate;
   /** After a pause of this length, the events of a topic appear one by one again. */
   readonly pauseMs: number;
-  /** For that, the long-term limit must also allow this many events. */
+  /** The number of events that the long-term limit must allow before events appear one by one again. */
   readonly resumeEvents: number;
 }
 
@@ -38,7 +39,7 @@ export interface Summary<Topic> {
   readonly count: number;
   /** The same events by their labels. */
   readonly counts: ReadonlyMap<string | number, number>;
-  /** The length of the period, which ends now. It is at least 1. */
+  /** The length of the period, which ends now. The value is at least 1. */
   readonly seconds: number;
 }
 
@@ -58,7 +59,7 @@ interface Period {
 interface TopicState {
   readonly shortTerm: TokenBucket;
   readonly longTerm: TokenBucket;
-  /** It is null while the events appear one by one. */
+  /** The current period of counting. It is null while the events appear one by one. */
   period: Period | null;
 }
 
@@ -136,7 +137,7 @@ export class EventLimiter<Topic extends string> {
     }
   }
 
-  /** Reports all that is counted. Call it before the process stops. */
+  /** Reports all that is counted. Call this method before the process stops. */
   flush(now: number): void {
     for (const [topic, state] of this.#topics) this.#summarise(topic, state, now);
   }
@@ -172,7 +173,10 @@ export class EventLimiter<Topic extends string> {
   }
 }
 
-/** Whether a range is one of those with which the dashboard looks for changes each second. They are `routine`. */
+/**
+ * Whether a range looks like the ranges with which the dashboard polls for changes each second. The events of such
+ * ranges have the kind `routine`.
+ */
 export function isPolling(range: {
   countOnly?: boolean;
   keysOnly?: boolean;

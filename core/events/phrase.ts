@@ -1,10 +1,10 @@
 /**
- * A phrase describes an event, or a part of one such as its reason, as a code with parameters. Raft, the nodes, the
- * proxy and the playground report phrases instead of sentences, so that logs can print them in English and the dashboard in the
- * user's language. english.ts has a template for each code, such as `does not campaign: {Reason}`.
+ * A phrase describes an event, or a part of an event such as its reason, as a code with parameters. Raft, the nodes, the
+ * proxy and the playground report phrases instead of sentences, so that logs can print the phrases in English and the
+ * dashboard in the user's language. english.ts has a template for each code, such as `does not campaign: {Reason}`.
  *
- * A capitalised placeholder such as `{Reason}` takes a nested phrase, which is translated too. A lower-case one such as
- * `{term}` takes a plain text or number.
+ * A capitalised placeholder such as `{Reason}` takes a nested phrase, which is translated too. A lower-case placeholder
+ * such as `{term}` takes a plain text or number.
  */
 import { ENGLISH } from './english.js';
 
@@ -17,7 +17,7 @@ export interface Phrase {
   readonly parameters: Parameter[];
 }
 
-/** Fills the placeholder `name` with a plain `value`, or with a nested `phrase`. In that case `value` is empty. */
+/** Fills the placeholder `name` with a plain `value`, or with a nested `phrase`. With a `phrase`, `value` is empty. */
 interface Parameter {
   readonly name: string;
   readonly value: string;
@@ -31,7 +31,7 @@ export type Placeholder<Template> = Template extends `${string}{${infer Name}}${
 
 export type ParameterName<C extends Code> = Placeholder<(typeof ENGLISH)[C]>;
 
-/** Requires a phrase for each capitalised placeholder, and a plain value for each other one. */
+/** Requires a phrase for each capitalised placeholder, and a plain value for each other placeholder. */
 type Values<Names extends string> = {
   readonly [Name in Names]: Name extends Capitalize<Name> ? Phrase : string | number;
 };
@@ -104,7 +104,10 @@ export function feedEvent(kind: string, event: Phrase): ClusterEvent {
   return { kind, phrase: event, text: toEnglish(event) };
 }
 
-/** Whether an event is about requests or entries. Such events have passed a limiter, and give way to all others. */
+/**
+ * Whether an event is about requests or entries. Such events have passed a limiter, and a full feed drops them before
+ * other events.
+ */
 export function isTraffic({ kind }: { readonly kind?: string }): boolean {
   return kind === 'request' || kind === 'entry' || kind === 'routine';
 }
@@ -117,7 +120,7 @@ export interface Names {
   get(node: number): string | undefined;
 }
 
-/** Replaces `#6789` by the name of node 6789, if it is known. Text in quotes, such as a key, stays as it is. */
+/** Replaces `#6789` by the name of node 6789, if that name is known. Text in quotes, such as a key, stays as it is. */
 export function named(text: string, names: Names): string {
   return text.replace(/"(?:[^"\\]|\\.)*"|#(\d+)/g, (found, id?: string) =>
     id === undefined ? found : (names.get(Number(id)) ?? found),

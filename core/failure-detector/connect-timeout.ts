@@ -1,6 +1,6 @@
 /**
- * The rule for all timeouts of connecting: an attempt may wait twice as long as the last one has waited. So the timeout
- * doubles while it is too short, and then follows the measured delay.
+ * The rule for all timeouts of connecting: an attempt may wait twice as long as the previous attempt has waited. So the
+ * timeout doubles while it is too short, and then follows the measured delay.
  */
 
 const TIMEOUT_MS_MAX = 20_000;

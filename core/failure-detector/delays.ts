@@ -1,21 +1,22 @@
 /**
- * Measures how late the messages of a peer have been recently, and computes the margin from it: how late a message may
- * be before `detector.ts` suspects the peer. Like TCP's retransmission timer (RFC 6298), it adds an amount for the average
- * delay to the round trip. Pauses of processes are rare and long, so it also remembers the longest delay.
+ * Measures how late the messages of a peer have been recently, and computes the margin from these delays. The margin is
+ * how late a message may be before `detector.ts` suspects the peer. Like TCP's retransmission timer (RFC 6298), the
+ * margin is the round trip plus an amount for the average delay. Pauses of processes are rare and long, so the margin
+ * also covers the longest recent delay.
  */
 import type { DetectorRules } from './rules.js';
 
 /** All times are in ms. Points in time are on the monotonic clock of this process. */
 export interface Delays {
   marginMs: number;
-  /** The round trip of the network alone, or 0 if it is unknown. The user of the detector sets it. */
+  /** The round trip of the network alone, or 0 if unknown. The user of the detector sets this field. */
   roundTripMs: number;
   /** The moving average of the delays. */
   meanMs: number;
   /** The longest recent delay. It decays from the time `fadesAt` on. */
   peakMs: number;
   fadesAt: number;
-  /** For how long a long delay postpones the decay of `peakMs`. Wrong suspicions raise it. */
+  /** For how long a long delay postpones the decay of `peakMs`. Wrong suspicions raise this time. */
   memoryMs: number;
   /** When the last delay ended that was long enough for a suspicion. */
   longDelayAt: number;
@@ -60,7 +61,7 @@ export function observe(
     delays.fadesAt = now;
   }
   const lateMs = delayMs - excusedMs;
-  // `isDelay` is false for a silence so long that it was an outage.
+  // `isDelay` is false for a silence so long that it counts as an outage.
   if (now >= delays.settledAt && rules.isDelay(lateMs)) {
     delays.meanMs += NEW_SAMPLE_WEIGHT * (Math.min(delayMs, MEAN_SAMPLE_MS_MAX) - delays.meanMs);
     // A delay of over half the peak shows that long pauses still happen.
@@ -99,8 +100,9 @@ function postponeDecay(delays: Delays, now: number): void {
 }
 
 /**
- * Returns the next estimate of a round trip. `lastMs` is 0 if there is none yet. The estimate falls at once and rises
- * slowly, so that it follows the network, and not the pauses of processes. The extra 1 ms lets a tiny estimate grow.
+ * Returns the next estimate of a round trip. `lastMs` is 0 if there is no estimate yet. The estimate falls at once and
+ * rises slowly, so that it follows the network, and not the pauses of processes. The extra 1 ms lets a tiny estimate
+ * grow.
  */
 export function nextRoundTrip(lastMs: number, measuredMs: number): number {
   return lastMs === 0 ? measuredMs : Math.min(measuredMs, ROUND_TRIP_GROWTH_MAX * lastMs + 1);

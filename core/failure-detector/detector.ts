@@ -1,9 +1,10 @@
 /**
  * The failure detector, with which a follower watches its leader, and a proxy watches a node. Each heartbeat says when
- * the next one is due. The peer is suspected if it then stays silent for the margin, an adaptive timeout (`delays.ts`).
+ * the next heartbeat is due. The peer is suspected if it then stays silent for the margin, an adaptive timeout
+ * (`delays.ts`).
  *
  * The margin is split into several checks in a row, and the time by which a check runs late is not held against the
- * peer. So after a pause of this process, it reads the waiting messages before it suspects the peer.
+ * peer. So after a pause of this process, the process reads the waiting messages before the detector suspects the peer.
  */
 import {
   MARGIN_MS_MIN,
@@ -15,7 +16,7 @@ import {
 } from './delays.js';
 import type { DetectorRules } from './rules.js';
 
-/** The state is plain data, so that Raft can copy it with its own. All times are in ms. */
+/** The state is plain data, so that Raft can copy the detector together with Raft's own state. All times are in ms. */
 export interface Detector extends Delays {
   /** The time between the last heartbeat and the next. */
   intervalMs: number;
@@ -72,7 +73,10 @@ export function recordMessage(
   detector.checkAt = detector.lateSince + detector.marginMs / CHECKS_PER_MARGIN;
 }
 
-/** Runs the check if it is due. If the margin is used up, it suspects the peer, stops watching, and returns true. */
+/**
+ * Runs the check if it is due. If the margin is used up, the detector suspects the peer, stops watching, and returns
+ * true.
+ */
 export function check(detector: Detector, now: number, rules: DetectorRules): boolean {
   const { checkAt } = detector;
   if (checkAt === null || now < checkAt) return false;
@@ -90,7 +94,7 @@ export function check(detector: Detector, now: number, rules: DetectorRules): bo
 }
 
 /**
- * Halves the margin until the peer's next message, because another process suspects it too (Lifeguard: Dadgar and
+ * Halves the margin until the peer's next message, because another process suspects the peer too (Lifeguard: Dadgar and
  * others, 2018). Otherwise a failover would always wait for the node with the longest timeout.
  */
 export function confirmSuspicion(detector: Detector, now: number): void {

@@ -1,6 +1,6 @@
 /**
- * The entry point of the failure detector, which decides when a silent peer counts as failed. Raft and the proxy use it
- * instead of a fixed timeout. docs/decisions.md#failure-detection has the reasons.
+ * The entry point of the failure detector, which decides when a silent peer counts as failed. Raft and the proxy use
+ * the detector instead of a fixed timeout. docs/decisions.md#failure-detection has the reasons.
  */
 export {
   MARGIN_MS_MIN,

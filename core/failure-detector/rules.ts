@@ -1,9 +1,15 @@
-/** The rules of the failure detector. Production uses `DETECTOR_RULES`; tests and lessons replace one with a wrong one. */
+/**
+ * The rules of the failure detector. Production uses `DETECTOR_RULES`; tests and lessons replace a rule with a wrong
+ * version.
+ */
 
 export interface DetectorRules {
   /** How much of the delay of a check was a pause of this process. That time does not count against the peer. */
   readonly excusedMs: (lateMs: number) => number;
-  /** The margin for the longest recent delay. It is larger than that delay, because the next one may be a little longer. */
+  /**
+   * The margin for the longest recent delay. The margin is larger than that delay, because the next delay may be a
+   * little longer.
+   */
   readonly marginForPeak: (peakMs: number) => number;
   /** The extra margin for the average delay. A high average means an overloaded host, so longer pauses will follow. */
   readonly marginForMean: (meanMs: number) => number;
@@ -16,7 +22,7 @@ export interface DetectorRules {
 }
 
 const DELAY_MS_MAX = 1_000;
-/** Timers are late by this on a host that is busy, and not overloaded. */
+/** The usual lateness of timers on a host that is busy, and not overloaded. */
 const USUAL_LATENESS_MS = 5;
 const PEAK_FACTOR = 1.5;
 const MEMORY_GROWTH = 4;

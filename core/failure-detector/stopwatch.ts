@@ -1,7 +1,7 @@
 /**
- * Measures how long this process has waited for another one. Clients and proxies use it for timeouts. Pauses of this
- * process do not count: after a pause, timers fire before the sockets are read, so the answer may be there already.
- * Times are ms of one monotonic clock.
+ * Measures how long this process has waited for another process. Clients and proxies use this stopwatch for timeouts.
+ * Pauses of this process do not count: after a pause, timers fire before the sockets are read, so the answer may be
+ * there already. Times are ms of one monotonic clock.
  */
 
 const STEP_MS = 100;

@@ -1,7 +1,7 @@
 /**
  * Compares cluster ids, so that a process does not work with the wrong cluster. An id is the name of the cluster and
- * eight hexadecimal digits, such as `relevo-1f2e3d4c`. It is chosen when the cluster forms, and each data file contains
- * it. Settings contain only the name.
+ * eight hexadecimal digits, such as `relevo-1f2e3d4c`. The id is chosen when the cluster forms, and each data file
+ * contains the id. Settings contain only the name.
  */
 
 const DIGITS = /-[0-9a-f]{8}$/;
@@ -11,7 +11,10 @@ export function clusterNameOf(clusterId: string): string {
   return clusterId.replace(DIGITS, '');
 }
 
-/** Whether `clusterId` is the expected cluster. `expected` is an id or a name. If it is empty, any cluster matches. */
+/**
+ * Whether `clusterId` is the expected cluster. `expected` is an id or a name. If `expected` is empty, any cluster
+ * matches.
+ */
 export function matchesCluster(clusterId: string, expected: string): boolean {
   return expected === '' || clusterId === expected || clusterNameOf(clusterId) === expected;
 }

@@ -1,9 +1,10 @@
 /**
- * Sorts the nodes that answer into clusters. After a restore or a recovery, the nodes in NODES may belong to several.
- * Proxies and `relevo doctor` find them in the same way.
+ * Sorts the nodes that answer into clusters. After a restore or a recovery, the nodes in NODES may belong to several
+ * clusters. Proxies and `relevo doctor` find these clusters in the same way.
  *
- * Two values identify a cluster. Its *id* is chosen when it forms, and a restore makes a new one. Its *origin* is a
- * number that also changes when the cluster is wiped. A node reports the origin 0 until it has applied its first entries.
+ * Two values identify a cluster. The *id* is chosen when the cluster forms, and a restore makes a new id. The *origin*
+ * is a number that also changes when the cluster is wiped. A node reports the origin 0 until it has applied its first
+ * entries.
  */
 import { NodeRole, type NodeState } from '../envelope/frames.js';
 
@@ -46,12 +47,12 @@ export function hasData({ nodes }: SeenCluster): boolean {
   return nodes.some(({ lastIndex }) => lastIndex > 0);
 }
 
-/** Only a node with an origin counts, because any other may follow the leader of another cluster. */
+/** Only a node with an origin counts, because any other node may follow the leader of another cluster. */
 export function hasLeader({ nodes }: SeenCluster): boolean {
   return nodes.some(({ leader, origin = 0 }) => leader !== 0 && origin !== 0);
 }
 
-/** Whether the cluster has a leader, or will soon have one, because a majority of its voters answers with data. */
+/** Whether the cluster has a leader, or will soon have a leader, because a majority of its voters answers with data. */
 export function canLead(cluster: SeenCluster): boolean {
   const voters = cluster.nodes.filter(
     ({ role, lastIndex }) => role !== NodeRole.learner && lastIndex > 0,

@@ -17,8 +17,8 @@ export const PROGRAM: Versions = Object.freeze({
 });
 
 /**
- * Why this program cannot work with another one, and what to do. Returns null if it can. The text goes to the logs of
- * both sides, so it needs the names of both.
+ * Why this program cannot work with another program, and what to do. Returns null if the two are compatible. The text
+ * goes to the logs of both programs, so it names both.
  */
 export function protocolProblem(
   theirName: string,
@@ -37,7 +37,7 @@ export function describeRelease(versions: Pick<Versions, 'release'>): string {
   return `release ${printableRelease(versions)}`;
 }
 
-/** Sanitises the release for logs and terminals, because it comes from another program. */
+/** Sanitises the release for logs and terminals, because the text comes from another program. */
 export function printableRelease({ release }: Pick<Versions, 'release'>): string {
   return release.slice(0, RELEASE_CHARACTERS_MAX).replace(/[^\w.+-]/g, '?');
 }

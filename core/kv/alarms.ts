@@ -10,7 +10,7 @@ import type { Operation, Refused } from './types.js';
 import { addsData } from './validation.js';
 
 export interface Alarm {
-  /** An unsigned 64-bit integer in decimal. As in etcd, it need not be the id of a member. */
+  /** An unsigned 64-bit integer in decimal. As in etcd, this number need not be the id of a member. */
   readonly member: string;
   /** An `AlarmType`, or any other number of 32 bits. */
   readonly type: number;

@@ -1,5 +1,5 @@
 /**
- * An epoch is the period in which one node leads. Unlike a Raft term, it has a random id.
+ * An epoch is the period in which one node leads. Unlike a Raft term, an epoch has a random id.
  *
  * Clients outlive a cluster that is wiped, restored, or started from older copies of its disks. Such a cluster uses the
  * same log indexes, terms and revisions again. So the ids of leases and sessions contain the id of the epoch. A
@@ -52,7 +52,10 @@ interface HistoryEnd {
   readonly epochs: Epochs;
 }
 
-/** Whether `later` certainly lacks the newest revision of `earlier`. It may have forgotten the epoch, and then passes. */
+/**
+ * Whether `later` certainly lacks the newest revision of `earlier`. If `later` has forgotten that revision's epoch,
+ * only the revisions are compared.
+ */
 export function lacksRevisionOf(later: HistoryEnd, earlier: HistoryEnd): boolean {
   const { revision } = earlier;
   const expected = epochOf(earlier.epochs, revision);
@@ -66,8 +69,8 @@ export function withEpoch(
   id: number,
   revision: number,
 ): Epochs {
-  // The first epoch also covers all earlier revisions, so a client that saw them in another cluster gets a mismatch. A
-  // moved cluster is the exception, because it continues the history of the old one.
+  // The first epoch also covers all earlier revisions, so a client that saw these revisions in another cluster gets a
+  // mismatch. A moved cluster is the exception, because it continues the history of the old cluster.
   const start = origin === 0 && source !== 'moved' ? 0 : revision;
   // Epochs that made no revision are dropped. The slice leaves room for the new epoch.
   const withWrites = recent.filter(([, after]) => after < start).slice(1 - RECENT_MAX);
@@ -97,13 +100,16 @@ export function decodeEpochs(head: JsonObject): Epochs {
 /** The highest revision that a backup may have: the year 2096 in microseconds. */
 export const RESTORED_REVISION_MAX = 4e15;
 
-/** The jump if the clock is wrong. We assume that the old cluster wrote fewer revisions after its backup. */
+/**
+ * The number of revisions to skip if the clock is wrong. We assume that the old cluster wrote fewer revisions after its
+ * backup.
+ */
 const REVISION_GAP = 1_000_000_000;
 
 /**
- * Returns the first revision of a cluster that is restored from a backup at `revision`. It is the time in microseconds
- * since 1970. No cluster makes a million revisions per second, so clients have seen only lower ones. A clock that is
- * below `revision` or beyond the year 2096 is wrong, and is not used.
+ * Returns the first revision of a cluster that is restored from a backup at `revision`. That first revision is the time
+ * in microseconds since 1970. No cluster makes a million revisions per second, so clients have seen only lower
+ * revisions. A clock that is below `revision` or beyond the year 2096 is wrong, and is not used.
  */
 export function revisionAfterRestore(revision: number, clockUs: number): number {
   return clockUs > revision && clockUs <= RESTORED_REVISION_MAX ? clockUs : revision + REVISION_GAP;

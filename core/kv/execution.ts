@@ -1,9 +1,9 @@
 /**
  * Executes puts, ranges, deletes and transactions on the keys, for the files in `operations/` and for `reads.ts`.
  *
- * It first evaluates the compares and checks the chosen branches, and only then changes keys. So a refusal needs no
- * rollback. All changes of an operation get the same revision. The generators yield when `counter.left`, their budget
- * of work, is used up (`work.ts`).
+ * The execution first evaluates the compares and checks the chosen branches, and only then changes keys. So a refusal
+ * needs no rollback. All changes of an operation get the same revision. The generators yield when `counter.left`, their
+ * budget of work, is used up (`work.ts`).
  */
 import { copies } from '../protobuf/index.js';
 import { AnswerReader } from './ranges/answer-reader.js';
@@ -42,8 +42,9 @@ import { unitsOf, type Steps, type WorkCounter } from './work.js';
 import { exclusiveEnd } from './data/key-range.js';
 
 /**
- * A transaction blocks all other writes. So it is refused if its compares need more work than `COMPARE_PASSES_MAX`
- * scans of all data, plus `COMPARE_UNITS_BASE`. All replicas must agree, so changing these needs a new protocol version.
+ * A transaction blocks all other writes. So a transaction is refused if its compares need more work than
+ * `COMPARE_PASSES_MAX` scans of all data, plus `COMPARE_UNITS_BASE`. All replicas must agree, so changing these
+ * constants needs a new protocol version.
  */
 const COMPARE_PASSES_MAX = 4;
 const COMPARE_UNITS_BASE = 2 ** 21;
@@ -77,7 +78,7 @@ export function* transact<Given extends Operation>(
   ) as ResultOf<Given>;
 }
 
-/** Returns an upper bound for the work of the range compares, in any branches. It is the same on all replicas. */
+/** Returns an upper bound for the work of the range compares, in any branches. The bound is the same on all replicas. */
 function estimateCompareWork(operation: Operation, keyspace: Keyspace): number {
   if (operation.kind !== 'txn') return 0;
   const unitsOfList = (list: readonly Operation[]): number =>
@@ -92,7 +93,10 @@ function estimateCompareWork(operation: Operation, keyspace: Keyspace): number {
   return units;
 }
 
-/** Checks the quota for puts with `ignoreValue`. Each copies a value, so a small transaction could double the data. */
+/**
+ * Checks the quota for puts with `ignoreValue`. Each such put copies a value, so a small transaction could double the
+ * data.
+ */
 function checkCopyQuota(operations: readonly SimpleOperation[], state: State): Refused | null {
   let bytes = 0;
   for (const step of operations) {
@@ -102,7 +106,10 @@ function checkCopyQuota(operations: readonly SimpleOperation[], state: State): R
   return bytes === 0 ? null : checkQuota(state, bytes);
 }
 
-/** Deletes the keys of the lease in one revision, and then the lease. Returns the revision of the state after it. */
+/**
+ * Deletes the keys of the lease in one revision, and then the lease. Returns the revision of the state after the
+ * deletion.
+ */
 export function* endLease(contents: KeysAndLeases, lease: LeaseId): Steps<number> {
   const execution = new Execution(contents);
   yield* execution.deleteKeys(contents.leases.keysOf(lease));
@@ -239,7 +246,7 @@ function* evaluateCompare(compare: Compare, keyspace: Keyspace, asOf: number): S
     if (pair !== undefined && !matchesPair(compare, pair, counter)) return false;
     isFound ||= pair !== undefined;
     if (counter.left > 0) continue;
-    // A write during the pause of a read invalidates the iterator, so a new one starts after this key.
+    // A write during the pause of a read invalidates the iterator, so a new iterator starts after this key.
     const resumeKey = `${item.key}\0`;
     yield;
     walk = keyspace.iterate(resumeKey, exclusiveEnd(compare), asOf === NEWEST);
@@ -278,7 +285,7 @@ function compareValues<T extends LeaseId | string>(
   }
 }
 
-/** Executes one operation on the state. Call `end` after it. */
+/** Executes one operation on the state. Call `end` after the operation. */
 export class Execution {
   readonly #contents: KeysAndLeases;
   readonly #keyspace: Keyspace;
@@ -298,7 +305,7 @@ export class Execution {
     this.#asOf = asOf;
   }
 
-  /** The revision to report. After the first change of a transaction, this is its new revision. */
+  /** The revision to report. After the first change of a transaction, this is the transaction's new revision. */
   get revision(): number {
     return this.#changes > 0 ? this.#revisionBefore + 1 : this.#revisionBefore;
   }
@@ -342,8 +349,8 @@ export class Execution {
   }
 
   /**
-   * Deletes keys one by one, and detaches them from their leases. All get sub-revision 0, so watches see them in the
-   * order of the keys. The caller may pass a set that shrinks meanwhile.
+   * Deletes keys one by one, and detaches them from their leases. All deletions get sub-revision 0, so watches see the
+   * deletions in the order of the keys. The caller may pass a set that shrinks meanwhile.
    */
   *deleteKeys(keys: Iterable<ByteString>): Steps<void> {
     const { counter } = this.#keyspace;

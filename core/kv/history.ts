@@ -2,11 +2,12 @@
  * The history of the keys as its readers use it: watches read changes here, and cursors read one revision in slices.
  *
  * A compaction in the log only moves the compacted revision. This class frees the memory later, when no reader of this
- * node needs it. Changes that are compacted but still in memory are called *held*. They differ between replicas, so no
- * write may depend on them.
+ * node needs the old versions. Changes that are compacted but still in memory are called *held*. Held changes differ
+ * between replicas, so no write may depend on them.
  *
- * A cursor *pins* the versions that it reads. Later versions cannot be freed before them, but they can be *trimmed*: they
- * lose their values. So a key that is overwritten again and again costs an open snapshot only one value.
+ * A cursor *pins* the versions that it reads. Later versions cannot be freed before the pinned versions. But later
+ * versions can be *trimmed*, which frees only their values. So a key that is overwritten again and again costs an open
+ * snapshot only one value.
  */
 import { type State, estimateMemory } from './state.js';
 import type { HistoryPosition, ChangesRead, Refused } from './types.js';
@@ -47,8 +48,9 @@ export class History {
   }
 
   /**
-   * Reads the changes from `position` on: at least one if there is one, and then as many as fit into `units` of work.
-   * Refuses a position before the compacted revision. As in etcd, changes at that revision have no previous pairs.
+   * Reads the changes from `position` on: at least one change if any exists, and then as many changes as fit into
+   * `units` of work. Refuses a position before the compacted revision. As in etcd, changes at that revision have no
+   * previous pairs.
    */
   changesFrom(position: HistoryPosition, units: number): ChangesRead | Refused {
     const { keyspace } = this.#state;
@@ -62,13 +64,13 @@ export class History {
     return { changes, next: read.next };
   }
 
-  /** Works like `changesFrom`, but also reads held changes. An open watch uses it to survive a compaction. */
+  /** Works like `changesFrom`, but also reads held changes. An open watch uses this method to survive a compaction. */
   heldChangesFrom(position: HistoryPosition, units: number): ChangesRead | Refused {
     if (position.revision < this.oldestHeldChange) return this.changesFrom(position, units);
     return this.#state.keyspace.changesFrom(position, units);
   }
 
-  /** The oldest revision that `heldChangesFrom` can read. It is at most the compacted revision. */
+  /** The oldest revision that `heldChangesFrom` can read. This revision is at most the compacted revision. */
   get oldestHeldChange(): number {
     const { compacted, oldestHeld } = this.#state.keyspace;
     // A change includes its previous pair, so the revision before it must be in memory too.
@@ -76,8 +78,8 @@ export class History {
   }
 
   /**
-   * Holds the changes from `revision` on, and releases earlier ones. Infinity releases all. If the changes don't fit
-   * into memory beside the data, the oldest are freed anyway.
+   * Holds the changes from `revision` on, and releases earlier changes. Infinity releases all changes. If the changes
+   * don't fit into memory beside the data, the oldest are freed anyway.
    */
   holdChanges(revision: number): void {
     // The old hold kept compacted versions, which may now be freed.
@@ -85,7 +87,7 @@ export class History {
     this.#oldestWatched = revision;
   }
 
-  /** Keeps the versions that the cursor needs, until it calls `unpin`. Returns the cursor. */
+  /** Keeps the versions that the cursor needs, until the cursor calls `unpin`. Returns the cursor. */
   pin<Cursor extends OpenCursor>(cursor: Cursor): Cursor {
     this.#cursors.add(cursor);
     return cursor;
@@ -106,7 +108,10 @@ export class History {
     return this.#overheadFrom(0);
   }
 
-  /** The part of `overheadBytes` that remains without the changes before this node's open snapshot. It is 0 if none is open. */
+  /**
+   * The part of `overheadBytes` that remains without the changes before this node's open snapshot. The value is 0 if no
+   * snapshot is open.
+   */
   get snapshotOverheadBytes(): number {
     // The set has the order of opening, so the first snapshot is the oldest.
     for (const cursor of this.#cursors)
@@ -120,7 +125,10 @@ export class History {
     return keyspace.heldBytesFrom(revision) + slabs.bytes - slabs.usedBytes;
   }
 
-  /** Ends the ranges and downloads that need `revision` or an earlier one; by default all. Snapshots stay open. */
+  /**
+   * Ends the ranges and downloads that need `revision` or an earlier revision. By default, all ranges and downloads
+   * end. Snapshots stay open.
+   */
   closeReaders(revision = Infinity): void {
     for (const cursor of this.#cursors)
       if (!(cursor instanceof SnapshotCursor) && cursor.oldestRevision <= revision) cursor.close();
@@ -131,13 +139,17 @@ export class History {
     this.closeReaders(Math.min(this.#oldestPinned, this.#state.keyspace.compacted - 1));
   }
 
-  /** Frees unneeded versions, and returns whether more remain. `Store.freeCompacted` calls it, only between entries. */
+  /**
+   * Frees unneeded versions, and returns whether more remain. `Store.freeCompacted` calls this method, only between
+   * entries.
+   */
   freeCompacted(steps: number): boolean {
     const { keyspace, rules } = this.#state;
-    // Counted from the newest, the held changes exceed their limit at this revision. It is 0 if they all fit.
+    // Counted from the newest, the held changes exceed their limit at this revision. The revision is 0 if all held
+    // changes fit.
     const revisionAtLimit = keyspace.lastRevisionToFree(this.#heldBytesMax);
     const oldestPinned = this.#oldestPinned;
-    // Watches keep versions only within that limit. Cursors keep theirs in any case.
+    // Watches keep versions only within that limit. Cursors keep their versions in any case.
     const oldestNeeded = Math.min(oldestPinned, Math.max(this.#oldestWatched, revisionAtLimit));
     const trimSteps =
       oldestPinned < revisionAtLimit
@@ -164,7 +176,8 @@ export class History {
   /** How many bytes of the newest held changes may stay complete, for watches. */
   get #heldBytesMax(): number {
     const { quota, keyspace } = this.#state;
-    // Changes up to `oldestHeld` are incomplete, and of no use to watches. But they take memory while a cursor pins them.
+    // Changes up to `oldestHeld` are incomplete, and of no use to watches. But these changes take memory while a cursor
+    // pins them.
     const pinnedBytes =
       keyspace.heldBytesFrom(this.#oldestPinned) - keyspace.heldBytesFrom(keyspace.oldestHeld + 1);
     const usedBytes = estimateMemory(this.#state) + Math.max(0, pinnedBytes);

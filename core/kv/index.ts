@@ -2,8 +2,8 @@
  * The public interface of the replicated key-value state. Nodes, the command line and the simulator import it from
  * here. `Store` is the main class.
  *
- * Keys and values are *byte-strings*, with one character for each byte. A pair that the store returns reads them only
- * when they are used, so copy it with `plainPair`, and not with a spread.
+ * Keys and values are *byte-strings*, with one character for each byte. A pair that the store returns decodes its key
+ * and value only on access, so copy the pair with `plainPair`, and not with a spread.
  */
 export { alarmName } from './alarms.js';
 export {

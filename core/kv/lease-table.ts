@@ -1,6 +1,6 @@
 /**
  * The leases of the replicated state. When a lease expires or is revoked, the keys attached to it are deleted. The
- * state has no deadlines: the leader measures them on its own clock (`services/leader/expiry.ts`).
+ * state has no deadlines: the leader measures the deadlines on its own clock (`services/leader/expiry.ts`).
  */
 import type { Items } from './data/item.js';
 import { KeyIndex } from './data/key-index.js';
@@ -10,7 +10,7 @@ import { NO_LEASE, type ByteString, type KeyRange, type LeaseId, type LeaseView 
 import { exclusiveEnd } from './data/key-range.js';
 import type { WorkCounter } from './work.js';
 
-/** The approximate memory of a lease, and of each key's attachment to one, in bytes. */
+/** The approximate memory of a lease, and of each key's attachment to a lease, in bytes. */
 export const MEMORY_OF_LEASE = 400;
 export const MEMORY_OF_ATTACHMENT = 100;
 
@@ -29,13 +29,18 @@ export const BEFORE_ALL_LEASES: LeasePosition = { granted: 0, lease: 0 };
 const NOT_ENDED = 0;
 
 export interface Lease extends LeaseView {
-  /** `NOT_ENDED`, or n if it was the n-th lease to end. So `view` can include leases that ended after its call. */
+  /**
+   * `NOT_ENDED`, or n if this lease was the n-th lease to end. So `view` can include leases that ended after its call.
+   */
   endOrder: number;
 }
 
 export class LeaseTable {
   readonly #leases = new Map<LeaseId, Lease>();
-  /** The leases in order, including some ended ones. `view` shares this array, so it is only appended to or replaced. */
+  /**
+   * The leases in order, including some ended ones. `view` shares this array, so the array is only appended to or
+   * replaced.
+   */
   #ordered: Lease[] = [];
   #endedCount = 0;
   readonly #keysByLease = new Map<LeaseId, KeyIndex>();
@@ -79,7 +84,7 @@ export class LeaseTable {
     return id;
   }
 
-  /** Adds a lease. It must be the last one in the order. */
+  /** Adds a lease. The lease must come after all other leases in the order of `LeasePosition`. */
   add({ lease, ttl, granted }: LeaseView): void {
     const added = { lease, ttl, granted, endOrder: NOT_ENDED };
     this.#leases.set(lease, added);
@@ -109,7 +114,10 @@ export class LeaseTable {
     keys.set(key, item);
   }
 
-  /** Detaches up to `max` keys of a range that is being deleted. Returns their number, which is 0 when none is left. */
+  /**
+   * Detaches up to `max` keys of a range that is being deleted. Returns the number of detached keys, which is 0 when no
+   * attached key is left.
+   */
   detachSome(range: KeyRange, max: number): number {
     if (this.#attachedKeys.size === 0) return 0;
     const found = this.#attachedKeys.take(range.key, exclusiveEnd(range), max);
@@ -120,7 +128,10 @@ export class LeaseTable {
     return found.length;
   }
 
-  /** Approximately how much memory the leases and their attachments take, in bytes. It is the same on all replicas. */
+  /**
+   * Approximately how much memory the leases and their attachments take, in bytes. The value is the same on all
+   * replicas.
+   */
   get memory(): number {
     return this.#leases.size * MEMORY_OF_LEASE + this.#attachedKeys.size * MEMORY_OF_ATTACHMENT;
   }
@@ -131,7 +142,7 @@ export class LeaseTable {
     if (keys?.size === 0) this.#keysByLease.delete(lease);
   }
 
-  /** Returns up to `max` leases after the given one, in the order in which they were granted. */
+  /** Returns up to `max` leases after the given position, in the order in which they were granted. */
   listAfter(after: LeasePosition | undefined, max: number, counter: WorkCounter): Lease[] {
     const found: Lease[] = [];
     const { length } = this.#ordered;

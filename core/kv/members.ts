@@ -1,21 +1,26 @@
 /**
- * What the replicated state records about each member of the cluster. With it, nodes find a member that has moved,
- * notice a wiped disk, and agree on the quota. Raft's own membership has only the ids of the nodes.
+ * What the replicated state records about each member of the cluster. With these records, nodes find a member that has
+ * moved, notice a wiped disk, and agree on the quota. Raft's own membership has only the ids of the nodes.
  */
 import { readList, Malformed } from './text/json-readers.js';
 import * as text from './text/json-fields.js';
 
 export interface Member {
-  /** The id of its data directory, which changes if the disk is wiped. It is empty until the node first connects. */
+  /**
+   * The id of the member's data directory, which changes if the disk is wiped. The id is empty until the node first
+   * connects.
+   */
   readonly storeId: string;
   readonly name: string;
-  /** `host:port` or `host:port/peerPort`, as in the setting NODES. It is empty if it is unknown. */
+  /** `host:port` or `host:port/peerPort`, as in the setting NODES. Empty if the address is unknown. */
   readonly address: string;
   /** How much data the member can hold, in bytes of memory, or 0 if that is unknown. */
   readonly capacity: number;
   /** The URLs that an operator gave through etcd's API. They are only displayed, because nodes connect to `address`. */
   readonly peerUrls?: readonly string[];
-  /** The member was added as a voter. It starts as a learner, and the leader promotes it when it has caught up. */
+  /**
+   * True if the member was added as a voter. Such a member starts as a learner, and is promoted when it has caught up.
+   */
   readonly becomesVoter?: true;
 }
 

@@ -2,13 +2,13 @@
  * Executes ranges and read-only transactions for `Store.read`, without a log entry. Such a read never pauses, so it
  * blocks the node. Therefore a transaction has three limits:
  *
- * 1. Its compares cover more than `TXN_READ_KEYS_MAX` keys: it is long (`Store.isLong`), and the node reads it with a
- *    `TxnCursor` instead.
- * 2. Its compares and ranges together visit more keys than that: the result has the chosen branches, but no pairs.
- * 3. Its ranges exceed the size or the work that `AnswerReader` allows: the result omits the pairs that do not fit.
+ * 1. If its compares cover more than `TXN_READ_KEYS_MAX` keys, the transaction is long (`Store.isLong`). The node reads
+ *    it with a `TxnCursor` instead.
+ * 2. If its compares and ranges together visit more keys than that, the result has the chosen branches, but no pairs.
+ * 3. If its ranges exceed the size or the work that `AnswerReader` allows, the result omits the pairs that do not fit.
  *
  * In these cases, the result has the flag `pairsOmitted`. The client or the proxy then fetches the omitted pairs with
- * separate ranges. A range outside a transaction has no limit here: the node reads a long one with a `RangeCursor`.
+ * separate ranges. A range outside a transaction has no limit here: the node reads a long range with a `RangeCursor`.
  */
 import type { Operation, OperationResult, Refused, Range } from './types.js';
 import type { State } from './state.js';
@@ -54,7 +54,8 @@ export function executeRead(
     operation.kind === 'txn' &&
     !visitsAtMost(TXN_READ_KEYS_MAX - comparedKeys, steps, keyspace, asOf)
   ) {
-    // Limit 2. An outline is a result without pairs. It can't be null, because `branches` come from this operation.
+    // Limit 2. An outline is a result without pairs. The outline can't be null, because `branches` come from this
+    // operation.
     return buildOutline(operation, { revision: keyspace.revision, branches }) as OperationResult;
   }
   // Limit 3. The node can send the response to a single range in parts, so only transactions are limited.
@@ -77,7 +78,7 @@ function readKey(range: Range, keyspace: Keyspace, asOf: number): OperationResul
 
 /**
  * Counts the keys in the compares of a transaction, and of the nested transactions in both its branches. A long value
- * counts as several keys. Counting is work too, so it stops above `keysMax`.
+ * counts as several keys. Counting is work too, so the counting stops above `keysMax`.
  */
 export function countComparedKeys(
   operation: Operation,
@@ -113,7 +114,7 @@ function visitsAtMost(
 
 /**
  * Estimates the work of a range, in visited keys. In a sort by value, a large value counts as several keys. Measuring
- * the values is work too, so it is skipped if the number of keys alone exceeds `keysMax`.
+ * the values is work too, so that step is skipped if the number of keys alone exceeds `keysMax`.
  */
 export function countVisitedKeys(
   range: Range,

@@ -39,7 +39,7 @@ export function noKeyToKeep(key: ByteString): Refused {
   return refused('key-not-found', message);
 }
 
-// No message contains the id of a session. It is a secret, and many users share the session of a proxy.
+// No message contains the id of a session. That id is a secret, and many users share the session of a proxy.
 
 export function sessionEnded(): Refused {
   const message =

@@ -1,15 +1,19 @@
 /**
  * The safety rules of the store, as named functions. Production always uses `productionRules`. A test or a lesson
- * replaces one rule with a wrong one, to show why it is needed. "Dissertation" is Ongaro's dissertation on Raft.
+ * replaces one rule with a wrong version, to show why the rule is needed. "Dissertation" is Ongaro's dissertation on
+ * Raft.
  */
 export interface StateRules {
   /** If the answer to a write is stored, the write gets that answer and is not executed again (dissertation, 6.3). */
   recognisesDuplicates(answers: ReadonlyMap<number, unknown>, sequence: number): boolean;
-  /** The client has acknowledged all answers below `lowestAwaited`, so they are gone. Such a write must not run again. */
+  /**
+   * The client has acknowledged all answers below `lowestAwaited`, so these answers are deleted. A write with such a
+   * sequence number must not run again.
+   */
   refusesConfirmedWrites(sequence: number, lowestAwaited: number): boolean;
   /** A session does not expire if it was active after the entry that the leader based its decision on. */
   expiresOnlyIdleSessions(lastActivity: number, activitySeenByLeader: number): boolean;
-  /** A lease does not expire if it has ended and was granted again since the leader decided it. */
+  /** A lease does not expire if it has ended and was granted again since the leader proposed the expiry. */
   expiresOnlySameGrant(granted: number, grantSeenByLeader: number): boolean;
   /** The record of a removed member is deleted, so that the node may return with another data directory. */
   forgetsRemovedMembers(): boolean;

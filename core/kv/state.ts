@@ -1,6 +1,6 @@
 /**
  * The data of the replicated state, and the checks of its memory quota. `Store` owns one `State`, and passes it to the
- * operations. It is equal on all nodes that have applied the same entries.
+ * operations. The state is equal on all nodes that have applied the same entries.
  */
 import type { Alarm } from './alarms.js';
 import { Auth } from './auth/auth.js';
@@ -25,11 +25,14 @@ export interface State {
   /** Writes that add data are refused while the state takes at least this much memory, in bytes. */
   quota: number;
   auth: Auth;
-  /** The active alarms, the oldest first. A change replaces the list, because an open snapshot may read it. */
+  /** The active alarms, the oldest first. A change replaces the list, because an open snapshot may read the old list. */
   alarms: readonly Alarm[];
   /** The random ids of the recent leaderships, which distinguish this cluster from a restored copy. */
   epochs: Epochs;
-  /** The lowest revision that a client may compact. Automatic compactions do not raise it, so they fail no client. */
+  /**
+   * The lowest revision that a client may compact. Automatic compactions do not raise this revision, so they do not
+   * make a client's compaction fail.
+   */
   nextCompact: number;
 }
 
@@ -69,8 +72,8 @@ export function checkQuota(state: State, copiedBytes = 0): Refused | null {
 }
 
 /**
- * Leases, users and roles live in the JavaScript heap, which is much smaller than the memory of a large host. So they
- * may use only half of the quota, within these limits.
+ * Leases, users and roles live in the JavaScript heap, which is much smaller than the memory of a large host. So
+ * leases, users and roles may use only half of the quota, within these limits.
  */
 const HEAP_QUOTA_BYTES_MIN = 64 * 1024 * 1024;
 const HEAP_QUOTA_BYTES_MAX = 1024 * 1024 * 1024;

@@ -1,10 +1,10 @@
 /**
- * `Store` is the state machine that Raft replicates. Each node has one. It applies the committed entries in order,
- * answers reads, and starts snapshots. Code outside core/kv reaches the state only through it.
+ * `Store` is the state machine that Raft replicates. Each node has one store. The store applies the committed entries
+ * in order, answers reads, and starts snapshots. Code outside core/kv reaches the state only through this class.
  *
  * A large entry is applied in several slices of work (`work.ts`), so that the node can send heartbeats in between. Work
  * is counted in units of about a microsecond. The store never skips an entry that it cannot read, because another node
- * may have applied it.
+ * may have applied that entry.
  */
 import type { Auth } from './auth/auth.js';
 import { SnapshotCursor } from './snapshot/snapshot-cursor.js';
@@ -107,8 +107,8 @@ export class Store {
   }
 
   /**
-   * Returns a store with the same position, members and users, but without keys, leases and sessions. A node uses it
-   * while it loads a newer state. It must not answer reads, and cannot apply entries.
+   * Returns a store with the same position, members and users, but without keys, leases and sessions. A node uses such
+   * a store while loading a newer state. That store must not answer reads, and cannot apply entries.
    */
   withoutKeys(): Store {
     const { rules } = this.#state;
@@ -146,7 +146,7 @@ export class Store {
     return revision > compacted ? timeline.timeOf(revision) || null : null;
   }
 
-  /** The time of `compactedRevision` in milliseconds since 1970, or null if it has none. */
+  /** The time of `compactedRevision` in milliseconds since 1970, or null if that revision has no time. */
   get compactedTimeMs(): number | null {
     const { timeline, compacted } = this.#state.keyspace;
     return timeline.timeOf(compacted) || null;
@@ -202,12 +202,14 @@ export class Store {
     return this.#state.keyspace;
   }
 
-  /** Approximately how much memory the state takes, in bytes. It is the same on all replicas. */
+  /** Approximately how much memory the state takes, in bytes. The value is the same on all replicas. */
   get memory(): number {
     return estimateMemory(this.#state);
   }
 
-  /** Writes that add data are refused while `memory` is at least this. It is Infinity if there is no limit. */
+  /**
+   * Writes that add data are refused while `memory` is at least this quota. The quota is Infinity if there is no limit.
+   */
   get quota(): number {
     return this.#state.quota;
   }
@@ -226,7 +228,7 @@ export class Store {
 
   /**
    * Starts to apply entry `index`, which must follow `appliedIndex`, and does about `units` of work at most. Returns
-   * null if the entry is not finished. Then `continueApply` continues, and reads do not see its changes yet. If
+   * null if the entry is not finished. Then `continueApply` continues, and reads do not see the entry's changes yet. If
    * `decoded` is given, `text` is not parsed. Throws `CommandMalformed`, and then changes nothing.
    */
   beginApply(index: number, text: string, decoded: Command | null, units: number): Applied | null {
@@ -254,7 +256,7 @@ export class Store {
     return this.continueApply();
   }
 
-  /** Does the next slice of the entry in progress. Returns null if it is not finished. */
+  /** Does the next slice of the entry in progress. Returns null if the entry is not finished. */
   continueApply(): Applied | null {
     const entry = this.#entryInProgress;
     if (entry === null) throw new Error('no entry is being applied.');
@@ -265,7 +267,7 @@ export class Store {
     if (step.done !== true) return null;
     this.#entryInProgress = null;
     this.#appliedIndex = entry.index;
-    // A compaction only marks old versions. `freeCompacted` removes them later.
+    // A compaction only marks old versions. `freeCompacted` removes these versions later.
     if (step.value.kind === 'compact') this.history.recordCompaction();
     return step.value;
   }
@@ -275,7 +277,7 @@ export class Store {
     if (revision > revisionBefore && timeMs !== undefined) timeline.add(revision, timeMs, user);
   }
 
-  /** True while an entry is in progress. Reads see the state before it. */
+  /** True while an entry is in progress. Reads see the state before that entry. */
   get isApplying(): boolean {
     return this.#entryInProgress !== null;
   }
@@ -287,8 +289,8 @@ export class Store {
   }
 
   /**
-   * Applies the membership entry `index`. Returns the result of its command, or null if it has none. Throws
-   * `CommandMalformed`, and then changes nothing.
+   * Applies the membership entry `index`. Returns the result of the entry's command, or null if the entry has no
+   * command. Throws `CommandMalformed`, and then changes nothing.
    */
   applyMembership(index: number, { membership, text }: MembershipEntry): Applied | null {
     const nodes = [...membership.voters, ...membership.learners];
@@ -321,9 +323,9 @@ export class Store {
   }
 
   /**
-   * Reads the newest state. It never pauses, so ask `isLong` first. Refuses operations that would change the state. If
-   * the ranges of a transaction are too large, the result omits their pairs, and the caller reads them separately
-   * (core/api/omitted-pairs.ts).
+   * Reads the newest state. This method never pauses, so ask `isLong` first. Refuses operations that would change the
+   * state. If the ranges of a transaction are too large, the result omits their pairs, and the caller reads them
+   * separately (core/api/omitted-pairs.ts).
    */
   read(operation: Operation): OperationResult | Refused {
     return executeRead(operation, this.#state, this.#readRevision);
@@ -412,7 +414,7 @@ export class Store {
     return found && copyLease(found);
   }
 
-  /** Returns up to `max` leases after the given one, in the order in which they were granted. */
+  /** Returns up to `max` leases after the given position, in the order in which they were granted. */
   leases(after?: LeasePosition, max = Infinity): LeaseView[] {
     return this.#state.leases.listAfter(after, max, this.#state.keyspace.counter).map(copyLease);
   }
@@ -423,7 +425,7 @@ export class Store {
 
   /**
    * Removes compacted versions from memory, in at most `steps` steps of about a microsecond each. This changes no
-   * answer. Returns true if more can be removed now. While an entry is in progress, it does nothing.
+   * answer. Returns true if more can be removed now. While an entry is in progress, this method does nothing.
    */
   freeCompacted(steps: number): boolean {
     return this.#entryInProgress === null && this.history.freeCompacted(steps);

@@ -1,7 +1,7 @@
 /**
  * Evaluates the compares of a long read-only transaction at one revision, in parts, while writes continue.
  * `Store.beginTxn` opens the cursor. The result has the chosen branches, but no pairs: the client or the proxy reads
- * them with separate ranges (core/api/omitted-pairs.ts).
+ * the pairs with separate ranges (core/api/omitted-pairs.ts).
  */
 import { checkSteps, chooseBranches, listSteps, type Branches } from './execution.js';
 import { LONG_RANGE_KEYS, SELECTING_FACTOR } from './ranges/range-cursor.js';
@@ -13,7 +13,7 @@ import type { Steps } from './work.js';
 
 export interface TxnPart {
   readonly kind: 'txn-part';
-  /** It is null in all parts but the last one. */
+  /** The result of the transaction. It is null in all parts but the last. */
   readonly result: TxnResult | null;
 }
 
@@ -21,7 +21,7 @@ export class TxnCursor {
   /** The revision that is read. Its versions stay in memory while the cursor is open. */
   readonly oldestRevision: number;
   readonly newestRevision: number;
-  /** Another node cannot resume the transaction. It starts again. */
+  /** Another node cannot resume the transaction. After a failover, the transaction starts again. */
   readonly progress = null;
   readonly #state: State;
   readonly #txn: Txn;

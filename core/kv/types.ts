@@ -1,6 +1,7 @@
 /**
  * The types that the whole store shares: key-value pairs, operations, their results, and the changes that watches
- * receive. They follow etcd's messages (proto/etcd/rpc.proto), after `operations/` has parsed and checked those.
+ * receive. They follow etcd's messages (proto/etcd/rpc.proto), after `operations/` has parsed and checked those
+ * messages.
  */
 import type { RefusalCode } from '../api/errors.js';
 import type { Int64 } from '../protobuf/index.js';
@@ -9,8 +10,8 @@ import type { Int64 } from '../protobuf/index.js';
 export type ByteString = string;
 
 /**
- * A range of keys. If `end` is null, it is the single key. If `end` is '\0', it is all keys from `key` on. Otherwise
- * `end` is the first key after the range.
+ * A range of keys. If `end` is null, the range is the single key. If `end` is '\0', the range is all keys from `key`
+ * on. Otherwise `end` is the first key after the range.
  */
 export interface KeyRange {
   readonly key: ByteString;
@@ -38,7 +39,9 @@ export type Put = {
   /** With `NO_LEASE`, the put detaches the key from its lease. */
   readonly lease: LeaseId;
   readonly prevKv: boolean;
-  /** The key keeps the value, or the lease, that it has. The put is refused if there is no such key. */
+  /**
+   * With these flags, the key keeps its current value or its current lease. The put is refused if there is no such key.
+   */
   readonly ignoreValue?: true;
   readonly ignoreLease?: true;
 };
@@ -64,7 +67,10 @@ export type Range = KeyRange & {
   readonly maxModRevision?: number;
   readonly minCreateRevision?: number;
   readonly maxCreateRevision?: number;
-  /** The range may read a compacted revision that is still in memory (`history.ts`). It never enters the log. */
+  /**
+   * True if the range may read a compacted revision that is still in memory (`history.ts`). This flag never enters the
+   * log.
+   */
   readonly isHeld?: true;
   /** After a failover, this says how much of the response another node has already sent. */
   readonly progress?: RangeProgress;
@@ -75,14 +81,14 @@ export type Range = KeyRange & {
 export interface RangeProgress {
   /** The revision of the store when the range began. */
   readonly revision: number;
-  /** The key to continue with. For a sorted or filtered range, it is the last key that was sent, if any. */
+  /** The key to continue with. For a sorted or filtered range, this is the last key that was sent, if any. */
   readonly nextKey: ByteString;
   readonly messages: number;
   /** The number of pairs that were sent. */
   readonly sent: number;
   /** The number of keys that were counted; more than `sent` if `limit` or `countOnly` leaves pairs out. */
   readonly counted: number;
-  /** The number of keys in the whole range, or null if it is not known before the end. */
+  /** The number of keys in the whole range, or null if that number is not known before the end. */
   readonly count: number | null;
 }
 export type Delete = KeyRange & { readonly kind: 'delete'; readonly prevKv: boolean };
@@ -135,13 +141,13 @@ export interface AuthChange {
   readonly change: (typeof AUTH_CHANGES)[number];
   readonly user: string;
   readonly role: string;
-  /** The bcrypt hash of the new password. If it is empty, the user can't log in with a password. */
+  /** The bcrypt hash of the new password. If the hash is empty, the user can't log in with a password. */
   readonly verifier: string;
-  /** For `revoke-permission`, only its range counts. */
+  /** For `revoke-permission`, only the permission's range counts. */
   readonly permission: Permission | null;
 }
 
-/** Begins a login. Only the leader proposes it, after it has checked the password. */
+/** Begins a login. Only the leader proposes this command, after checking the password. */
 export interface LogIn {
   readonly kind: 'login';
   readonly user: string;
@@ -158,11 +164,11 @@ export interface LeaseView {
   readonly lease: LeaseId;
   /** The time to live, in seconds. */
   readonly ttl: number;
-  /** The log index of the grant, or 1 for a lease from a backup. It distinguishes two grants of the same id. */
+  /** The log index of the grant, or 1 for a lease from a backup. This index distinguishes two grants of the same id. */
   readonly granted: number;
 }
 
-/** A result omits its pairs if they are too large, or if it answers a retry (`sessions/outline.ts`). */
+/** A result omits its pairs if they are too large, or if the result answers a retry (`sessions/outline.ts`). */
 type MayOmitPairs = { readonly pairsOmitted?: true };
 
 export type PutResult = MayOmitPairs & {
@@ -202,9 +208,9 @@ export interface Refused {
 
 export interface SessionView {
   readonly session: number;
-  /** The index of the entry that opened it. */
+  /** The index of the entry that opened the session. */
   readonly opened: number;
-  /** The index of its last write in the log, or of its opening. */
+  /** The log index of the session's last write, or of the entry that opened the session. */
   readonly lastActivity: number;
   /** The only caller that may use the session, such as `user:ada` or `proxy`. A session without a user has no owner. */
   readonly owner?: string | undefined;
@@ -214,14 +220,14 @@ export type Watch = KeyRange & {
   readonly kind: 'watch';
   /** The position of the first change to send, or null to start with the next change. */
   readonly from: HistoryPosition | null;
-  /** Another node has begun the watch, and served it up to `from`. */
+  /** True if another node has begun the watch, and served it up to `from`. */
   readonly isResumed: boolean;
   /** The node serves the watch only if this revision is part of its history. */
   readonly seen?: SeenRevision | undefined;
   /** Whether to send puts, and whether to send deletions. */
   readonly puts: boolean;
   readonly deletes: boolean;
-  /** Send the pairs before the changes as well. */
+  /** True if each change is sent with the previous pair. */
   readonly previous: boolean;
 };
 
@@ -231,9 +237,9 @@ export interface WatchResult {
   /** All changes up to this revision were sent. With `isPartial`, some changes of this revision still follow. */
   readonly revision: number;
   readonly changes: readonly Change[];
-  /** The next message has more changes of `revision`. */
+  /** True if the next message has more changes of `revision`. */
   readonly isPartial: boolean;
-  /** This is 0 unless a compaction has ended the watch. Then it is the oldest revision at which a watch can start. */
+  /** If a compaction has ended the watch: the oldest revision at which a watch can start. Otherwise 0. */
   readonly oldest: number;
 }
 
@@ -241,7 +247,7 @@ export interface WatchResult {
 export interface Change {
   /** The pair after the change. A deletion has version 0, and only its key and its revision have a meaning. */
   readonly pair: Pair;
-  /** The pair before the change, or null if there was none, or if it is compacted. */
+  /** The pair before the change, or null if the key did not exist, or if that pair is compacted. */
   readonly previous: Pair | null;
 }
 
@@ -264,11 +270,17 @@ export interface HistoryChange extends Change {
 
 export interface ChangesRead {
   readonly changes: readonly HistoryChange[];
-  /** The position at which the next read continues. After the last change, it is the start of the next revision. */
+  /**
+   * The position at which the next read continues. After the last change, this position is the start of the next
+   * revision.
+   */
   readonly next: HistoryPosition;
 }
 
-/** A revision that a client has seen, and the id of the leadership that made it (`epoch.ts`), or 0 if unknown. */
+/**
+ * A revision that a client has seen, and the id of the leadership that made this revision (`epoch.ts`), or 0 if
+ * unknown.
+ */
 export interface SeenRevision {
   readonly seenRevision: number;
   readonly seenEpoch: number;

@@ -1,6 +1,6 @@
 /**
  * Checks the structure of an operation before it is executed: no key is empty, transactions are not nested too deeply,
- * and no key changes twice. The history needs the last rule, because it has one version of a key per revision.
+ * and no key changes twice. The history needs the last rule, because the history has one version of a key per revision.
  */
 import { refused } from './refusal.js';
 import { binarySearch, upperBound } from '../collections/binary-search.js';
@@ -40,8 +40,8 @@ function emptyKeyRefusal(what: string): Refused {
 }
 
 /**
- * The writes of one branch, including nested transactions. Each level of nesting compares them again. To make that
- * fast, a key is represented by its position in the sorted list of all keys that are put.
+ * The writes of one branch, including nested transactions. Each level of nesting compares these writes again. To make
+ * that fast, a key is represented by its position in the sorted list of all keys that are put.
  */
 interface Writes {
   /** The positions of the keys, in ascending order. */
@@ -88,7 +88,7 @@ function collectWrites(
   const addPuts = (added: readonly number[]): number | undefined => {
     if (added.length === 0) return undefined;
     for (const { first, end } of deletes) {
-      const position = added[upperBound(added, first - 1)]; // The lowest one that is at least `first`.
+      const position = added[upperBound(added, first - 1)]; // The lowest position that is at least `first`.
       if (position !== undefined && position < end) return position;
     }
     puts = merge(puts, added);

@@ -2,13 +2,13 @@
  * Divides long operations into slices, so that a node can handle other events, such as heartbeats, between them.
  *
  * A pure state machine has no clock during an event, so it counts its work in units. One unit is a visited key, or 256
- * bytes that are read, written or copied. It takes about a microsecond.
+ * bytes that are read, written or copied. A unit takes about a microsecond.
  */
 export const BYTES_OF_UNIT = 256;
 
 /**
- * The number of keys that a range deletion removes in one unit, because it takes many of them from the tree at once. It
- * is a power of two, so that fractions of units add up exactly, wherever a slice ends.
+ * The number of keys that a range deletion removes in one unit, because the deletion takes many keys from the tree at
+ * once. The number is a power of two, so that fractions of units add up exactly, wherever a slice ends.
  */
 export const KEYS_DELETED_PER_UNIT = 4;
 

@@ -10,7 +10,7 @@ export interface MemoryBudget {
   readonly runtime: number;
   /** Connections, requests, responses and watches. */
   readonly clients: number;
-  /** The keys with their history. It is the default of the quota. */
+  /** The keys with their history. This size is the default of the quota. */
   readonly data: number;
   /** What the state takes beyond `data`: old versions that snapshots and readers keep, and free space in slabs. */
   readonly snapshots: number;
@@ -32,7 +32,7 @@ const BYTES_MAX = { clients: Infinity, data: 16 * 1024 * MIB, snapshots: Infinit
 /** Calls and watches are in the JavaScript heap, so all of the part `clients` must fit there. */
 const CLIENTS_FRACTION_OF_HEAP = 3 / 4;
 
-/** Returns the memory of a node whose part `data` has this size, or null if no node has such a large one. */
+/** Returns the memory of a node whose part `data` has this size, or null if no node has such a large part `data`. */
 export function memoryForData(dataBytes: number): number | null {
   if (dataBytes > BYTES_MAX.data) return null;
   return PROGRAM_BYTES.node + Math.ceil(dataBytes / FRACTIONS.node.data);

@@ -2,11 +2,11 @@
  * The one pool for all memory that clients make a process hold (docs/decisions.md#limits-by-memory). Each holder has a
  * `Reservation`, which grows in one of two ways:
  *
- * - It asks first, with `tryGrow` or `wait`. For each use, an address may hold as much as is still free. So it gets at
- *   most half of the pool, and some memory always remains for other addresses (Choudhury and Hahne, "Dynamic queue
- *   length thresholds for shared-memory packet switches", 1998).
- * - It reports memory that is small or exists already, with `resize`. That never waits. If the pool overflows, the
- *   address that holds the most loses a reservation.
+ * - The holder asks first, with `tryGrow` or `wait`. For each use, an address may hold as much memory as is still free.
+ *   So an address gets at most half of the pool, and some memory always remains for other addresses (Choudhury and
+ *   Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
+ * - The holder reports memory that is small or exists already, with `resize`. That never waits. If the pool overflows,
+ *   the address that holds the most evictable memory loses a reservation.
  */
 
 /** What memory is held for. An address has a share for each use, so a response never waits for its own request. */
@@ -21,7 +21,7 @@ export const MEMORY_USES = [
 ] as const;
 export type MemoryUse = (typeof MEMORY_USES)[number];
 
-/** The client that is charged. Behind a proxy, it is the original client. */
+/** The client that is charged. Behind a proxy, the owner is the original client. */
 export interface MemoryOwner {
   /** The IP address. */
   readonly address: string;
@@ -33,7 +33,9 @@ export interface MemoryOwner {
  */
 export interface Reservation {
   readonly bytes: number;
-  /** Returns false, and changes nothing, if the owner has used up its share. It never shrinks the reservation. */
+  /**
+   * Returns false, and changes nothing, if the owner has used up its share. This method never shrinks the reservation.
+   */
   tryGrow(bytes: number): boolean;
   /** Calls `granted` when the reservation has this size, perhaps at once. `bytes` must not exceed `grantBytesMax`. */
   wait(bytes: number, granted: () => void): void;
@@ -43,16 +45,22 @@ export interface Reservation {
   release(): void;
 }
 
-/** Requests and watches need memory for their responses. So all of them together get only this fraction of the pool. */
+/**
+ * Requests and watches need memory for their responses. So all requests and watches together get only this fraction of
+ * the pool.
+ */
 const INPUT_FRACTION = 3 / 4;
 const isInput = (use: MemoryUse): boolean =>
   use === 'waiting' || use === 'requests' || use === 'watches';
-/** One grant leaves this fraction of the pool to the others, and `tick` evicts to free at most as much. */
+/**
+ * One grant leaves this fraction of the pool to the other holders. The evictions of `tick` make room for at most the
+ * same fraction.
+ */
 const HEADROOM = 1 / 8;
 /** Freed memory is offered to this many queues, so that thousands of ending calls do not block the process. */
 const QUEUES_SCANNED_MAX = 64;
 
-/** The totals of one address. It exists while the address holds memory or waits for it. */
+/** The totals of one address. An account exists while the address holds memory or waits for memory. */
 class Account {
   bytes = 0;
   waiterCount = 0;
@@ -69,7 +77,9 @@ interface Entry {
   readonly use: MemoryUse;
   readonly evict: ((reason: string) => void) | undefined;
   bytes: number;
-  /** The part of `bytes` that counts against the share. It is 0 during a wait, so waiters never block each other. */
+  /**
+   * The part of `bytes` that counts against the share. This part is 0 during a wait, so waiters never block each other.
+   */
   grantedBytes: number;
   waiter: { readonly bytes: number; readonly granted: () => void } | null;
   isReleased: boolean;
@@ -84,7 +94,7 @@ export class ClientMemory {
   #bytes = 0;
   #grantedBytes = 0;
   #grantedInputBytes = 0;
-  /** The largest growth that was refused since the last tick, among those that fit into the headroom. */
+  /** The largest growth that was refused since the last tick, among the growths that fit into the headroom. */
   #refusedBytes = 0;
   #tickCount = 0;
   readonly #refusedAtTick: Partial<Record<MemoryUse, number>> = {};
@@ -126,17 +136,21 @@ export class ClientMemory {
   }
 
   /**
-   * Returns an empty reservation. `evict` must drop what it stands for; the reservation is already released then.
-   * Without `evict`, the pool cannot take the memory back, so the holder must ask before it grows.
+   * Returns an empty reservation. `evict` must drop the data that the reservation stands for; the reservation is
+   * already released when `evict` runs. Without `evict`, the pool cannot take the memory back, so the holder must ask
+   * before it grows.
    */
   open(owner: MemoryOwner, use: MemoryUse, evict?: (reason: string) => void): Reservation {
     return new ClientMemory.#Reservation(this, owner.address, use, evict);
   }
 
-  /** Call it about once a second. It makes room if callers were refused because others have filled the pool without asking. */
+  /**
+   * Call this method about once a second. It makes room if callers were refused because other holders have filled the
+   * pool without asking.
+   */
   tick(): void {
     this.#grantWaiting(Infinity);
-    // If grants fill the pool, evictions would only hit the small holders beside them.
+    // If grants fill the pool, evictions would only hit the remaining small holders.
     const isFullOfGrants = this.#bytes - this.#grantedBytes < 2 * this.bytesMax * HEADROOM;
     const wantedBytes = isFullOfGrants ? 0 : this.#refusedBytes;
     this.#tickCount += 1;
@@ -205,7 +219,7 @@ export class ClientMemory {
 
   #resize(entry: Entry, bytes: number): void {
     const isGrowth = bytes > entry.bytes;
-    // The end of a wait frees nothing, and lets only the next one of its own queue go on.
+    // The end of a wait frees nothing, and lets only the next waiter in the same queue continue.
     const queuesMax = entry.bytes === 0 ? 1 : QUEUES_SCANNED_MAX;
     const ownQueue = this.#accounts.get(entry.address)?.queues[entry.use];
     if (entry.isReleased) this.#dequeue(entry);
@@ -235,7 +249,7 @@ export class ClientMemory {
 
   /** Serves the queues round-robin until `refusalsMax` of them did not fit, and then `ownQueue`. */
   #grantWaiting(refusalsMax: number, ownQueue?: Set<Entry>): void {
-    // A callback may free memory. The loop below passes that on, because recursion could overflow the stack.
+    // A callback may free memory. The loop below grants that memory too, because recursion could overflow the stack.
     if (this.#queues.size === 0 || this.#isGranting) return;
     this.#isGranting = true;
     try {

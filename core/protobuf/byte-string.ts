@@ -6,7 +6,7 @@
 export interface ByteCopies {
   /** Returns a new string, which does not keep `bytes` in memory. */
   read(bytes: Uint8Array, start: number, end: number): string;
-  /** Writes the text from `start` on. `bytes` must have room for all of it. */
+  /** Writes the text from `start` on. `bytes` must have room for the whole text. */
   write(bytes: Uint8Array, start: number, text: string): void;
   /** Returns a negative number if `left` sorts before `right`, 0 if they are equal, and otherwise a positive number. */
   compare(left: Uint8Array, right: Uint8Array): number;
@@ -42,7 +42,7 @@ const PORTABLE_COPIES: ByteCopies = {
 /** The implementation in use. */
 export let copies = PORTABLE_COPIES;
 
-/** Installs Node's native functions, which are much faster. A browser keeps the portable ones. */
+/** Installs Node's native functions, which are much faster. A browser keeps the portable functions. */
 export function useCopies(native: ByteCopies): void {
   copies = native;
 }

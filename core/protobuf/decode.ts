@@ -60,7 +60,7 @@ export interface EncodedField {
   readonly content: Uint8Array;
 }
 
-/** Splits a message into its fields, and decodes none. Throws only `MalformedMessage`. */
+/** Splits a message into its fields, and decodes no field. Throws only `MalformedMessage`. */
 export function splitFields(bytes: Uint8Array): EncodedField[] {
   return [...iterateFields(bytes)];
 }
@@ -157,7 +157,7 @@ export class MessageReader {
     return start;
   }
 
-  /** Appends one element of a repeated field to `list`, or all numbers if they are packed into one field. */
+  /** Appends one element of a repeated field to `list`, or all numbers if the numbers are packed into one field. */
   #readRepeated(list: unknown[], field: Field, wireType: number, end: number, depth: number): void {
     if (wireType === DELIMITED && isNumeric(field)) {
       const listEnd = this.#readFieldEnd(end);

@@ -1,13 +1,14 @@
 /**
- * Encodes the messages of etcd's API with the descriptions of `schema.ts`. It writes from the last byte to the first.
- * So a nested message is complete before its length must be written, and no pass is needed to measure it.
+ * Encodes the messages of etcd's API with the descriptions of `schema.ts`. The encoder writes from the last byte to the
+ * first. So a nested message is complete before its length must be written, and no pass is needed to measure the
+ * message.
  */
 import { copies } from './byte-string.js';
 import type { Encodable, Field, Int64, MessageType } from './schema.js';
 
 /**
  * Encodes a message, with its fields in the order of their numbers and without default values. Small results share a
- * buffer, so copy one that you keep for long. Throws a RangeError for a number that is not an integer of 64 bits.
+ * buffer, so copy a result that you keep for long. Throws a RangeError for a number that is not an integer of 64 bits.
  */
 export function encode<Views>(
   type: MessageType<unknown, Views>,
@@ -30,11 +31,11 @@ const UTF8 = new TextEncoder();
 
 class BackwardWriter {
   #bytes = new Uint8Array(0);
-  /** The message so far is from `#start` to `#end`. The bytes before it are free. */
+  /** The message so far is from `#start` to `#end`. The bytes before `#start` are free. */
   #start = 0;
   #end = 0;
 
-  /** Starts a message, and drops the bytes of an earlier one that failed. */
+  /** Starts a message, and drops the bytes of an earlier message whose encoding failed. */
   begin(): void {
     this.#start = this.#end;
   }
@@ -42,7 +43,7 @@ class BackwardWriter {
   finish(): Uint8Array {
     const message = this.#bytes.subarray(this.#start, this.#end);
     this.#end = this.#start;
-    // A large buffer is not reused, because a later small message in it would keep all of it in memory.
+    // A large buffer is not reused, because a later small message in that buffer would keep the whole buffer in memory.
     if (this.#bytes.length > SHARED_BUFFER_BYTES) {
       this.#bytes = new Uint8Array(0);
       this.#start = this.#end = 0;
@@ -124,7 +125,8 @@ class BackwardWriter {
     if (value < INT64_MIN || value > UINT64_MAX) {
       throw new RangeError(`${value} can't be sent: it has more than 64 bits`);
     }
-    // Each step with a bigint is slow, and the header of each response has two. So the rest uses two numbers.
+    // Each step with a bigint is slow, and the header of each response has two bigints. So the code below splits the
+    // value into two ordinary numbers.
     const unsigned = BigInt.asUintN(64, value);
     const high = Number(unsigned >> 28n);
     const low = Number(BigInt.asUintN(28, unsigned));

@@ -15,7 +15,7 @@ export function totalLength(parts: readonly Uint8Array[]): number {
   return parts.reduce((sum, { length }) => sum + length, 0);
 }
 
-/** Makes a nested message the field of another one. `number` must be below 16, so that the tag has one byte. */
+/** Makes a nested message the field of another message. `number` must be below 16, so that the tag has one byte. */
 export function wrapInField(number: number, content: readonly Uint8Array[]): Uint8Array[] {
   const head = [number * 8 + DELIMITED];
   let rest = totalLength(content);

@@ -1,6 +1,6 @@
 /**
  * Describes messages of Protocol Buffers as tables of fields. The encoder, the decoder and the JSON gateway all work
- * from these tables. `npm run generate` writes one for each message of the API (proto/generated/messages.ts).
+ * from these tables. `npm run generate` writes a table for each message of the API (proto/generated/messages.ts).
  */
 
 /** A 64-bit integer: a number if that is exact, otherwise a bigint. Each value has one form, so `===` and Maps work. */
@@ -21,9 +21,12 @@ export interface Field {
   readonly protoName: string;
   readonly kind: ScalarKind | 'message';
   readonly isRepeated: boolean;
-  /** The name of its oneof, or empty if it is in none. At most one field of a oneof is defined. */
+  /** The name of the field's oneof, or empty if the field is in no oneof. At most one field of a oneof is defined. */
   readonly oneof: string;
-  /** The type of a nested message, or null for other kinds. It is a function, because a message may contain itself. */
+  /**
+   * The type of a nested message, or null for other kinds. This property is a function, because a message may contain
+   * itself.
+   */
   readonly type: (() => MessageType) | null;
   /** The numbers of an enum by name, or null for other kinds. */
   readonly values: Readonly<Record<string, number>> | null;
@@ -31,7 +34,7 @@ export interface Field {
 
 /**
  * Describes one message. `Strings` is its decoded type if bytes fields become byte strings (one character for each
- * byte). `Views` is its decoded type if they become Uint8Arrays.
+ * byte). `Views` is its decoded type if bytes fields become Uint8Arrays.
  */
 export interface MessageType<Strings = unknown, Views = unknown> {
   /** The full name, such as `etcdserverpb.PutRequest`. */

@@ -5,8 +5,8 @@
  * does it become a candidate. So a node that is cut off can't raise its term again and again, and depose a healthy
  * leader when it returns.
  *
- * The election timer starts the first round. A hint starts it earlier: that is a sign that the leader has failed,
- * namely a lost connection or a late heartbeat.
+ * The election timer starts the first round. A hint starts that round earlier. A hint is a sign that the leader has
+ * failed, namely a lost connection or a late heartbeat.
  */
 import { explain, type RunningState } from './running-state.js';
 import { resetElectionTimer, nextHintDue } from './election-timers.js';
@@ -73,7 +73,10 @@ export function startElection(raft: RunningState, hinted: boolean, transfer: boo
   sendToVoters(raft, { type: 'vote-request', term: raft.term, last: raft.log.last, transfer });
 }
 
-/** A node is `muted` if it has no data although the cluster may have. `lost` is set if its disk lost acknowledged entries. */
+/**
+ * A node is `muted` if it has no data although the cluster may have data. `lost` is set if its disk lost acknowledged
+ * entries.
+ */
 function mayCampaign(raft: RunningState): boolean {
   return raft.rules.mayCampaign(
     isVoterOrLeaving(raft),
@@ -83,14 +86,14 @@ function mayCampaign(raft: RunningState): boolean {
 }
 
 /**
- * True for a voter, even if an uncommitted entry removes it. Its log may be the only one that can win an election, so
- * it must campaign, but without counting its own vote (dissertation, 4.2.2).
+ * True for a voter, even if an uncommitted entry removes the voter. That node may be the only node whose log can win an
+ * election, so it must campaign, but without counting its own vote (dissertation, 4.2.2).
  */
 function isVoterOrLeaving({ id, log, commitIndex }: RunningState): boolean {
   return isVoter(log.membership, id) || isVoter(log.membershipAt(commitIndex).membership, id);
 }
 
-/** A node that may not campaign only forgets its silent leader, and waits for another one. */
+/** A node that may not campaign only forgets its silent leader, and waits for another leader. */
 function skipCampaign(raft: RunningState): void {
   explain(raft, phrase('no-campaign', { Reason: explainSkippedCampaign(raft) }));
   raft.timers.hintDue = null;
@@ -185,7 +188,7 @@ function winIfQuorum(raft: RunningState): void {
   }
 }
 
-/** A refusal may mean a split vote. If a hint started the election, it is retried before the election timer expires. */
+/** A refusal may mean a split vote. An election that a hint started is retried before the election timer expires. */
 function retrySoon(raft: RunningState): void {
   const { election, timers } = raft;
   if (election?.hinted !== true || timers.hintDue !== null) return;

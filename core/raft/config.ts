@@ -16,14 +16,14 @@ import type {
 
 export interface RaftConfig {
   readonly id: NodeId;
-  /** The timeout is a random number between this and `electionTimeoutMsMax`. If both are equal, it is fixed. */
+  /** The lower bound of the random election timeout. If both bounds are equal, the timeout is fixed. */
   readonly electionTimeoutMsMin: number;
   readonly electionTimeoutMsMax: number;
   /** The heartbeat interval. It must be below the election timeout, or followers would replace a healthy leader. */
   readonly heartbeatMs: number;
   /**
-   * Seed of the random generator. It must differ at each start of a node: the ids of its ReadIndex requests begin at a
-   * random number, so that a reply to an earlier process is not taken for a reply to this one.
+   * The seed of the random generator. The seed must differ at each start of a node: the ids of the node's ReadIndex
+   * requests begin at a random number, so that a reply to an earlier process is not taken for a reply to this process.
    */
   readonly seed: number;
   /** Whether a lost connection to the leader starts an election before the election timer expires. */
@@ -50,10 +50,10 @@ export interface RaftConfig {
   readonly maxUncommittedBytes?: number;
   /**
    * How long the leader may delay a new commit index for an idle follower, in milliseconds. Entries that are sent in
-   * the meantime carry it, which saves one message per follower. 0, the default: no delay.
+   * the meantime carry the commit index, which saves one message per follower. 0, the default: no delay.
    */
   readonly commitDelayMs?: number;
-  /** The safety rules. Only tests and the dashboard's lessons replace one, to show what then breaks. */
+  /** The safety rules. Only tests and the dashboard's lessons replace a rule, to show what then breaks. */
   readonly rules?: Rules;
   readonly detectorRules?: DetectorRules;
 }
@@ -72,7 +72,10 @@ export interface RaftStart {
   /** The membership at the snapshot, or the first membership of the cluster if there is no snapshot. */
   readonly membership: Membership;
   readonly snapshot: SnapshotMeta | null;
-  /** False for a node with an empty log in an existing cluster. It may not vote or campaign until it gets entries. */
+  /**
+   * False for a node with an empty log in an existing cluster. That node may not vote or campaign until it gets
+   * entries.
+   */
   readonly mayCampaign: boolean;
 }
 

@@ -34,8 +34,9 @@ export function backoffFactor({ detector, leader, term, log }: RunningState): nu
 }
 
 /**
- * When the first pre-vote after a lost connection is due. All followers notice at once, so a random pause separates them. Two
- * followers need none: each needs the other's pre-vote, and if their requests cross, one withdraws (`voter.ts`).
+ * When the first pre-vote after a lost connection is due. All followers notice at once, so a random pause separates
+ * them. Two followers need no pause: each needs the other's pre-vote, and if their requests cross, one follower
+ * withdraws (`voter.ts`).
  */
 export function firstHintDue(raft: RunningState): number {
   const followers = raft.log.membership.voters.length - 1;

@@ -2,9 +2,9 @@
  * How a follower handles the requests of its leader (paper, figure 2, "AppendEntries" and "Followers").
  * `replication.ts` is the other side.
  *
- * A follower accepts entries only if its log contains the entry before them. By induction, its whole log up to there
- * then equals the leader's (paper, 5.3, "Log Matching"). `verifiedIndex` records how far this is proved. The follower
- * acknowledges and commits nothing beyond it, because later entries may be left from an old leader.
+ * A follower accepts entries only if its log contains the entry before them. By induction, the follower's log up to
+ * that entry then equals the leader's log (paper, 5.3, "Log Matching"). `verifiedIndex` records how far this is proved.
+ * The follower acknowledges and commits nothing beyond that index, because later entries may be left from an old leader.
  */
 import { InvariantBroken } from './invariants.js';
 import { checkLeaderEntries, checkLeaderPosition } from './leader-completeness.js';
@@ -138,8 +138,8 @@ function logMatchesAt({ log, rules }: RunningState, index: LogIndex, term: Term)
 }
 
 /**
- * Appends the entries that the log lacks, and truncates it only where an entry has another term. Otherwise a delayed or
- * duplicated request would remove acknowledged entries (rule 14 in README.md).
+ * Appends the entries that the log lacks, and truncates the log only where an entry has another term. Otherwise a
+ * delayed or duplicated request would remove acknowledged entries (rule 14 in README.md).
  */
 function appendNewEntries(raft: RunningState, { previous, entries }: AppendRequest): void {
   const { log, rules } = raft;
@@ -165,7 +165,7 @@ function appendNewEntries(raft: RunningState, { previous, entries }: AppendReque
   if (firstNew < entries.length) append(raft, firstNew === 0 ? entries : entries.slice(firstNew));
 }
 
-/** Truncates the log. If that removes a membership, the previous one applies again (rule 37 in README.md). */
+/** Truncates the log. If that removes a membership, the previous membership applies again (rule 37 in README.md). */
 function truncateFrom(raft: RunningState, from: LogIndex): void {
   const { log, rules, commitIndex } = raft;
   if (from <= commitIndex) {
@@ -182,8 +182,8 @@ function truncateFrom(raft: RunningState, from: LogIndex): void {
 }
 
 /**
- * Records that this node lost `confirmed`, which `leader` knows was on its disk. The record also names `leader` as this
- * node's vote in this term, because an older copy of the disk may lack a vote that was given.
+ * Records that this node lost the entry `confirmed`, which it had acknowledged to `leader`. The record also names
+ * `leader` as this node's vote in this term, because an older copy of the disk may lack a vote that was given.
  */
 function recordLostEntries(raft: RunningState, confirmed: LogPosition, leader: NodeId): void {
   const { log, rules, term } = raft;

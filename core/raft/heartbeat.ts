@@ -1,8 +1,8 @@
 /**
  * The two messages of a leader that carry no entries: the heartbeat, and the update of the commit index.
  *
- * In the paper, a heartbeat is an empty AppendEntries. Here it is a message of its own, as in etcd/raft. It needs no
- * log matching, so the leader can send it in any state of the replication.
+ * In the paper, a heartbeat is an empty AppendEntries. Here it is a message of its own, as in etcd/raft. This message
+ * needs no log matching, so the leader can send it in any state of the replication.
  */
 import type { RunningState } from './running-state.js';
 import { send } from './outbox.js';
@@ -14,7 +14,7 @@ export function sendHeartbeat(raft: RunningState, peer: Progress, timing?: Heart
   send(raft, peer.node, {
     type: 'heartbeat-request',
     term: raft.term,
-    // Beyond its match index, the follower may still have entries of an old leader. It must not commit those.
+    // Beyond its match index, the follower may still have entries of an old leader. The follower must not commit them.
     commitIndex: raft.rules.heartbeatCommit(peer.matchIndex, raft.commitIndex),
     round: raft.leadership?.reads.newest ?? 0,
     ...(timing && { timing }),
@@ -22,8 +22,8 @@ export function sendHeartbeat(raft: RunningState, peer: Progress, timing?: Heart
 }
 
 /**
- * Sends the commit index in an append-request without entries, unless it was sent already. A follower needs it to
- * answer reads and watches, and would otherwise wait for the next heartbeat.
+ * Sends the commit index in an append-request without entries, unless that index was sent already. A follower needs the
+ * index to answer reads and watches, and would otherwise wait for the next heartbeat.
  */
 export function sendCommit(raft: RunningState, peer: Progress): void {
   if (peer.state !== 'replicate') return;

@@ -7,7 +7,10 @@ export class InvariantBroken extends Error {
   override readonly name = 'InvariantBroken';
 }
 
-/** The leader lacks entries that are committed here. This node may have their only copy, so its files must stay. */
+/**
+ * The leader lacks entries that are committed here. This node may have the only copy of these entries, so its files
+ * must stay.
+ */
 export class LeaderLacksEntries extends InvariantBroken {
   constructor(evidence: string) {
     super(`the leader lacks entries that this node has committed: ${evidence}`);
@@ -42,7 +45,7 @@ export function checkStep(raft: RunningState, previous: StateBeforeStep): void {
   );
 }
 
-// Each of these returns the first invariant that does not hold, or null.
+// Each of the following functions returns the first invariant that does not hold, or null.
 
 /** Checks the order of the indexes and of the terms (paper, figure 2, "State"). */
 function checkOrder(raft: RunningState): string | null {

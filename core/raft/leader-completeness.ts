@@ -1,13 +1,16 @@
 /**
  * A follower checks that its leader has all entries that are committed here (paper, figure 3, "Leader Completeness").
  * Raft guarantees this only if disks keep their data. A node on an older copy of its disk can help to elect a leader
- * that lacks them. Both functions throw `LeaderLacksEntries`.
+ * that lacks committed entries. Both functions throw `LeaderLacksEntries`.
  */
 import { LeaderLacksEntries } from './invariants.js';
 import type { RunningState } from './running-state.js';
 import { logIndex, type Entry, type LogPosition, type MessageOf } from './types.js';
 
-/** Checks one position of the leader's log. Terms never decrease, so it can also contradict an entry at another index. */
+/**
+ * Checks one position of the leader's log. Terms never decrease, so the position can also contradict an entry at
+ * another index.
+ */
 export function checkLeaderPosition(
   { log, commitIndex }: RunningState,
   { index, term }: LogPosition,

@@ -14,7 +14,7 @@ export interface PendingRead {
 /** One round of heartbeats, by which a quorum confirms that this node still leads (`read-index.ts`). */
 export interface Round {
   readonly number: number;
-  /** The commit index at the start of the round. All reads of the round arrived before it. */
+  /** The commit index at the start of the round. All reads of the round arrived before that start. */
   readonly index: LogIndex;
   /** Voters that replied to a heartbeat of this round or a later one. */
   confirmed: readonly NodeId[];
@@ -22,9 +22,9 @@ export interface Round {
 }
 
 export interface ReadRounds {
-  /** The number of the newest round. Heartbeats carry it. */
+  /** The number of the newest round. Heartbeats carry this number. */
   newest: number;
-  /** The round in progress. There is at most one. */
+  /** The round in progress. Only one round runs at a time. */
   current: Round | null;
   /** Reads that wait for the next round, or for the first commit of the term. */
   waiting: PendingRead[];
@@ -35,7 +35,7 @@ export interface Transfer {
   readonly to: NodeId;
   /** When the transfer counts as failed. */
   readonly due: number;
-  /** Step down even if the transfer fails, because the disk is too slow. */
+  /** True if the leader steps down even if the transfer fails, because its disk is too slow. */
   stepDown: boolean;
   /** True once `timeout-now` was sent. */
   asked: boolean;
@@ -44,7 +44,7 @@ export interface Transfer {
 export interface Leadership {
   peers: Progress[];
   heartbeatDue: number;
-  /** When the leader sends the commit index to idle followers, unless another message carries it before. */
+  /** When the leader sends the commit index to idle followers, unless another message carries the index earlier. */
   announceDue: number | null;
   uncommittedBytes: number;
   readonly reads: ReadRounds;
@@ -95,11 +95,11 @@ export interface Progress {
   readonly node: NodeId;
   state: ProgressState;
   /**
-   * Up to here the follower's log is durable and equal to the leader's. It only increases, unless the follower recorded
-   * a loss of entries. matchIndex < nextIndex.
+   * The index up to which the follower's log is durable and equal to the leader's. This index only increases, unless
+   * the follower recorded a loss of entries. matchIndex < nextIndex.
    */
   matchIndex: LogIndex;
-  /** The first entry to send next. In `probe` it does not change until the reply arrives. */
+  /** The first entry to send next. In `probe`, this index does not change until the reply arrives. */
   nextIndex: LogIndex;
   /** The last index of each unacknowledged batch, in order. A large batch appears several times (`replicate`). */
   inflight: LogIndex[];
@@ -117,7 +117,7 @@ export interface Progress {
   gone: boolean;
   /** The highest commit index that was sent in an append-request. */
   commitSent: LogIndex;
-  /** True if its last successful append-reply asked for each new commit index at once. */
+  /** True if the follower's last successful append-reply asked for each new commit index at once. */
   awaitsCommit: boolean;
   /** The transfer in progress. It is null unless `state` is `snapshot`. */
   sending: OutgoingSnapshot | null;
@@ -170,7 +170,10 @@ export function becomeSnapshot(progress: Progress, snapshot: SnapshotMeta, now: 
   progress.sending = { snapshot, offset: 0, chunks: [], window: 1, movedAt: now, resent: 0 };
 }
 
-/** Sets the match index and frees the batches up to it. Returns whether it changed. `match` must not be lower. */
+/**
+ * Sets the match index and frees the batches up to it. Returns true if the index changed. `match` must not be lower
+ * than the old match index.
+ */
 export function acknowledge(progress: Progress, match: LogIndex, now: number): boolean {
   if (match === progress.matchIndex) return false;
   progress.matchIndex = match;

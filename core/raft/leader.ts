@@ -33,8 +33,8 @@ import type { LogIndex, Message, MessageOf, NodeId } from './types.js';
 import { formatNodes, phrase, type Phrase } from '../events/phrase.js';
 
 /**
- * Becomes leader of the current term. It appends a no-op entry, because older entries can only be committed together
- * with one of the current term (5.4.2).
+ * Becomes leader of the current term. The leader appends a no-op entry, because older entries can only be committed
+ * together with an entry of the current term (5.4.2).
  */
 export function becomeLeader(raft: RunningState): void {
   const { timers, log } = raft;
@@ -47,7 +47,8 @@ export function becomeLeader(raft: RunningState): void {
   timers.leaderLost = false;
   dropVoteRequests(raft);
   const uncommittedBytes = log.bytesBetween(raft.commitIndex, log.lastIndex);
-  // The failure detector of a follower starts with the first heartbeat, so with adaptive timers that is sent at once.
+  // The failure detector of a follower starts with the first heartbeat, so with adaptive timers that heartbeat is sent
+  // at once.
   const firstHeartbeatDelayMs = raft.detector === null ? raft.config.heartbeatMs : 0;
   const leadership = newLeadership(raft.now + firstHeartbeatDelayMs, uncommittedBytes);
   raft.leadership = leadership;
@@ -95,7 +96,7 @@ export function tickLeader(raft: RunningState, leadership: Leadership): void {
 
 /**
  * Check-quorum (dissertation, 6.2). A leader that no quorum answers can commit nothing. It steps down, so that its
- * clients do not wait, and look for another leader.
+ * clients look for another leader instead of waiting.
  */
 function isQuorumActive(raft: RunningState, { peers }: Leadership): boolean {
   let activeVoters = isVoter(raft.log.membership, raft.id) ? 1 : 0;
@@ -109,8 +110,8 @@ function isQuorumActive(raft: RunningState, { peers }: Leadership): boolean {
 }
 
 /**
- * Asks the most advanced voter to campaign. A leader that receives nothing may still reach its followers: they would
- * wait for another election timeout before one of them campaigns.
+ * Asks the most advanced voter to campaign. A leader that receives nothing may still reach its followers. Without this
+ * request, the followers would wait for another election timeout before one of them campaigns.
  */
 function askToTakeOver(raft: RunningState, { peers }: Leadership): void {
   const [transferee] = peers
@@ -145,7 +146,7 @@ export function onDiskFailed(raft: RunningState): void {
   if (transfer?.asked === false) sendTimeoutNow(raft, transfer);
 }
 
-/** The process of a follower ended or was replaced. Messages in flight to it are lost. */
+/** The process of a follower ended or was replaced. Messages in flight to that process are lost. */
 export function onFollowerLost(raft: RunningState, leadership: Leadership, node: NodeId): void {
   const peer = findProgress(leadership, node);
   if (peer === null) return;
@@ -192,7 +193,7 @@ export function onFollowerMessage(
   }
 }
 
-/** Returns whether the index is within the leader's log. If not, it reports the invalid acknowledgement. */
+/** Returns whether the index is within the leader's log. If not, this function reports the invalid acknowledgement. */
 function checkMatchIndex(raft: RunningState, peer: Progress, matchIndex: LogIndex): boolean {
   if (matchIndex <= raft.log.lastIndex) return true;
   explain(
@@ -215,7 +216,7 @@ function onSnapshotReply(
     onSnapshotOffset(raft, peer, reply);
     return;
   }
-  // A snapshot has only committed entries, so this reply cannot be about one that this leader has sent.
+  // A snapshot has only committed entries, so this reply cannot be about a snapshot that this leader has sent.
   if (reply.index > raft.commitIndex) return;
   const wasSendingSnapshot = peer.state === 'snapshot';
   onAcknowledged(raft, peer, reply.index, false);

@@ -2,9 +2,9 @@
  * Leadership transfer (dissertation, 3.10). It lets a leader stop for maintenance without the pause of an election
  * timeout.
  *
- * The leader refuses new proposals, and waits until the transferee, the chosen voter, has the whole log. Then it sends
- * `timeout-now`, and the transferee starts an election at once. No log is more up-to-date than its own, so it usually
- * wins.
+ * The leader refuses new proposals, and waits until the transferee, the chosen voter, has the whole log. Then the
+ * leader sends `timeout-now`, and the transferee starts an election at once. No log is more up-to-date than the
+ * transferee's, so the transferee usually wins.
  */
 import { explain, type RunningState } from './running-state.js';
 import { timeoutFactor } from './election-timers.js';
@@ -39,7 +39,7 @@ export function beginTransfer(raft: RunningState, to: NodeId | null, stepDown: b
     raft.effects.push({ type: 'transfer-ended', done: false });
     return;
   }
-  // Writes wait during a transfer, so it must end even if the transferee has failed.
+  // Writes wait during a transfer, so the transfer must end even if the transferee has failed.
   const due = raft.now + raft.config.electionTimeoutMsMin * timeoutFactor(raft);
   leadership.transfer = { to: transferee.node, due, stepDown, asked: false };
   explain(raft, phrase('transfer-started', { node: transferee.node }));

@@ -20,7 +20,7 @@ export interface LogState {
   readonly durableIndex: LogIndex;
 }
 
-/** A membership, and the index of the entry that contains it. It applies from that entry on. */
+/** A membership, and the index of the entry that contains it. The membership applies from that entry on. */
 export interface IndexedMembership {
   readonly index: LogIndex;
   readonly membership: Membership;
@@ -31,7 +31,10 @@ const ENVELOPE_BYTES = 64;
 const MEMBERSHIP_BYTES = 128;
 const MEMBER_BYTES = 12;
 
-/** The approximate size of an entry in a message, in bytes. It limits batches and the uncommitted part of the log. */
+/**
+ * The approximate size of an entry in a message, in bytes. This size counts towards the limits for batches and for the
+ * uncommitted part of the log.
+ */
 export function entryBytes(entry: Entry): number {
   const { body } = entry;
   if (body.kind === 'command') return ENVELOPE_BYTES + (body.length ?? body.text.length);
@@ -52,7 +55,7 @@ export function entryBytes(entry: Entry): number {
 export class RaftLog {
   /** The position before the first entry in memory: (0, 0), or a position that a snapshot covers. */
   base: LogPosition;
-  /** The position of the last entry; that of `base` if there is none. */
+  /** The position of the last entry, or `base` if no entry is in memory. */
   lastIndex: LogIndex;
   lastTerm: Term;
   /** Entries up to here are on this node's disk. */
@@ -60,8 +63,8 @@ export class RaftLog {
   /** The memberships in the log, ordered by index; never empty. */
   memberships: readonly IndexedMembership[];
   /**
-   * The newest membership and the index of its entry. It applies even before it is committed. If the entry is truncated,
-   * the membership before it applies again.
+   * The newest membership and the index of its entry. A membership applies even before it is committed. If the entry is
+   * truncated, the previous membership applies again.
    */
   membership: Membership;
   membershipIndex: LogIndex;
@@ -99,7 +102,10 @@ export class RaftLog {
     return { index: this.lastIndex, term: this.lastTerm };
   }
 
-  /** The membership that applies at the entry `index`. An index before the oldest known membership gets that one. */
+  /**
+   * The membership that applies at the entry `index`. For an index before all known memberships, the oldest is
+   * returned.
+   */
   membershipAt(index: number): IndexedMembership {
     let at = this.memberships.length - 1;
     while (at > 0 && (this.memberships[at]?.index ?? 0) > index) at -= 1;
@@ -131,7 +137,7 @@ export class RaftLog {
     return 'body' in stored ? stored : stored.entryAt(logIndex(index));
   }
 
-  /** The entries from `from` on, up to `maxBytes` in total, but at least one if there is one. */
+  /** The entries from `from` on, up to `maxBytes` in total, but at least one entry if the log has any from there. */
   batch(from: LogIndex, maxBytes: number): readonly Entry[] {
     const batch: Entry[] = [];
     let bytes = 0;
@@ -156,7 +162,7 @@ export class RaftLog {
   /**
    * The newest position at or before `index` whose term is at most `term`. If a peer's log has `term` at `index`, the
    * two logs cannot agree between this position and `index`. The result is never before `base`: everything up to `base`
-   * is committed, so every leader has it.
+   * is committed, so every leader has those entries.
    */
   newestAtMost(index: LogIndex, term: Term): LogPosition {
     // Terms never decrease along the log, so a binary search works.
@@ -195,7 +201,7 @@ export class RaftLog {
     if (this.durableIndex >= from) this.durableIndex = logIndex(from - 1);
   }
 
-  /** Undoes the memberships from `from` on. Returns true if there was one. */
+  /** Undoes the memberships from `from` on. Returns true if a membership was undone. */
   undoMemberships(from: LogIndex): boolean {
     const remaining = this.memberships.filter(({ index }, at) => at === 0 || index < from);
     if (remaining.length === this.memberships.length) return false;

@@ -2,13 +2,13 @@
  * Computes the membership after a change (dissertation, chapter 4). `proposal.ts` appends it to the log.
  *
  * Each change adds or removes only one node. Then every majority of the old voters overlaps every majority of the new
- * ones, so the two can't elect different leaders. A node joins as a learner, so that commits do not wait while it
- * copies the log.
+ * voters, so two majorities can't elect different leaders. A node joins as a learner, so that commits do not wait while
+ * it copies the log.
  */
 import { formatNodes } from '../events/phrase.js';
 import type { Membership, MembershipChange, NodeId } from './types.js';
 
-/** The header of a snapshot names all members, and its reader has a limit. */
+/** The header of a snapshot names all members, and the reader of that header limits its size. */
 const MEMBERS_MAX = 256;
 
 export function isVoter(membership: Membership, node: NodeId): boolean {

@@ -11,7 +11,7 @@ import type {
   MessageOf,
 } from './types.js';
 
-/** No real cluster reaches this term. A node that adopted a term near 2^53 could never increase it again. */
+/** No real cluster reaches this term. A node that adopted a term near 2^53 could never increase its term again. */
 const TERM_MAX = 2 ** 52;
 /** A follower waits for the announced interval before it suspects its leader, so the interval needs a limit. */
 const INTERVAL_MS_MAX = 600_000;

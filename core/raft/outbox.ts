@@ -3,14 +3,17 @@
  * through `send`.
  *
  * A node that sent its vote and then crashed before the write would forget the vote. It could vote again in the same
- * term, and two leaders could win. Only messages of the current term wait. When the term changes they are dropped,
- * because they are of no use any more.
+ * term, and two leaders could win. Only messages of the current term wait. When the term changes, the waiting messages
+ * are dropped, because they are of no use any more.
  */
 import { InvariantBroken } from './invariants.js';
 import type { RunningState } from './running-state.js';
 import { logIndex, type LogPosition, type Message, type NodeId, type Vote } from './types.js';
 
-/** Changes the vote record (term and vote) in memory, and keeps its `lost`. `persistVote` writes it to disk. */
+/**
+ * Changes the vote record (term and vote) in memory, and keeps the field `lost`. `persistVote` writes the record to
+ * disk.
+ */
 export function setVote(raft: RunningState, vote: Omit<Vote, 'lost'>): void {
   const { lost } = raft.vote;
   if (vote.term !== raft.term) {
@@ -28,7 +31,7 @@ export function setLost(raft: RunningState, lost: LogPosition | null): void {
   raft.vote = lost === null ? vote : { ...vote, lost };
 }
 
-/** Removes the record of lost entries as soon as the durable log is as up-to-date as the last of them. */
+/** Removes the record of lost entries as soon as the durable log is as up-to-date as the last lost entry. */
 export function clearLostIfRestored(raft: RunningState): void {
   const { log, rules, vote } = raft;
   const { durableIndex: index } = log;
@@ -44,7 +47,7 @@ export function send(raft: RunningState, to: NodeId, message: Message): void {
     raft.effects.push({ type: 'send', to, message });
     return;
   }
-  // A newer message replaces a held one of the same type and receiver. So the list can't grow while the disk hangs.
+  // A newer message replaces a held message of the same type and receiver. So the list can't grow while the disk hangs.
   outbox.held = outbox.held.filter((held) => held.to !== to || held.message.type !== message.type);
   outbox.held.push({ to, message });
 }
@@ -66,7 +69,7 @@ export function dropVoteRequests({ outbox }: RunningState): void {
   );
 }
 
-/** Requests a write of the newest record, unless it is on disk or a write is in progress. */
+/** Requests a write of the newest record, unless that record is on disk or a write is in progress. */
 export function persistVote({ outbox, vote, effects }: RunningState): void {
   if (outbox.writing !== null || isSameRecord(vote, outbox.durable)) return;
   outbox.writing = vote;

@@ -14,7 +14,10 @@ import { logIndex } from './types.js';
 /** A learner with more missing entries than this would delay commits if it became a voter (dissertation, 4.2.1). */
 const PROMOTION_LAG_MAX = 1000;
 
-/** Gives each other member a `Progress`, after an election or a membership change. Members that remain keep theirs. */
+/**
+ * Gives each other member a `Progress`, after an election or a membership change. Members that remain keep their
+ * progress.
+ */
 export function syncPeers(raft: RunningState, leadership: Leadership): void {
   const { voters, learners } = raft.log.membership;
   leadership.peers = [...voters, ...learners]
@@ -69,12 +72,12 @@ export function appendBodies(
   leadership.uncommittedBytes += bytes;
   append(raft, entries);
   if (raft.membershipChanged) syncPeers(raft, leadership);
-  // These entries carry the commit index, so the separate message that was planned for it is not needed.
+  // These entries carry the commit index, so the separate message that was planned for that index is not needed.
   leadership.announceDue = null;
   replicateToAll(raft, leadership);
 }
 
-/** Changes the membership by one server (dissertation, 4.1), or emits the reason why it cannot. */
+/** Changes the membership by one server (dissertation, 4.1), or emits the reason why that is not possible. */
 export function changeMembership(
   raft: RunningState,
   change: MembershipChange,

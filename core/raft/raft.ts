@@ -7,13 +7,13 @@
  * 1. A message of term T is sent only after a vote record of term T or later is durable. A vote request or a granted
  *    vote waits for the record with this vote.
  * 2. A follower acknowledges an entry only when it is durable, and was verified with the leader of this term.
- * 3. A leader sends entries while its own disk still writes them. It counts itself only for those that are durable.
+ * 3. A leader sends entries while its own disk still writes them. The leader counts itself only for durable entries.
  *
  * The driver must:
  *
- * 4. Carry out the effects of a step in order, before the next step. It may combine writes and report them late, but
- *    never early or in another order.
- * 5. Use a new `config.seed` at each start, so that a late answer to an earlier process is not taken for a new one.
+ * 4. Carry out the effects of a step in order, before the next step. The driver may combine writes and report them
+ *    late, but never early or in another order.
+ * 5. Use a new `config.seed` at each start, so that a late answer to an earlier process is not taken for a new answer.
  * 6. Leave removed entries out of `log-durable` if their write began before a `truncate-log`. The same entry may come
  *    back later.
  * 7. Decide which nodes may connect. Raft accepts messages from nodes that are not members (dissertation, 4.1).
@@ -62,7 +62,7 @@ export interface RunningTimer {
 export class Raft {
   private readonly state: RunningState;
 
-  /** `start` is the result of recovery, or of `dump()`. Throws a RangeError if it or `config` contradicts itself. */
+  /** `start` is the result of recovery, or of `dump()`. Throws a RangeError if `start` or `config` is inconsistent. */
   constructor(config: RaftConfig, start: RaftStart | RaftState) {
     // Only a dumped state has an outbox.
     this.state = loadState(config, 'outbox' in start ? start : initialState(config, start));
@@ -126,7 +126,7 @@ export class Raft {
     return this.state.vote.votedFor;
   }
 
-  /** The leader of the current term, or null if it is not known. This node itself if it leads. */
+  /** The leader of the current term, or null if it is not known. On the leader, this is the node's own id. */
   get leader(): NodeId | null {
     return this.state.leader;
   }
@@ -161,12 +161,12 @@ export class Raft {
     return this.state.log.membership;
   }
 
-  /** The membership in force at the entry `index`. A snapshot at that index must contain it. */
+  /** The membership in force at the entry `index`. A snapshot at that index must contain this membership. */
   membershipAt(index: LogIndex): Membership {
     return this.state.log.membershipAt(index).membership;
   }
 
-  /** Why the change is not possible with this membership, or null if it is. */
+  /** Why the change is not possible with the current membership, or null if the change is possible. */
   problemWith(change: MembershipChange): string | null {
     const after = applyChange(this.membership, change);
     return typeof after === 'string' ? after : null;

@@ -1,10 +1,10 @@
 /**
  * ReadIndex: linearizable reads without log entries (dissertation, 6.4).
  *
- * A leader may have been replaced without knowing it, and its data would then be stale. So it notes its commit index,
- * and lets a quorum confirm with a round of heartbeats that it still leads. Any node that has applied this index may
- * then answer the read. The first half of this file is the leader's side. The second half is the side of a follower,
- * which asks the leader for the index.
+ * A leader may have been replaced without knowing it, and its data would then be stale. So the leader notes its commit
+ * index, and lets a quorum confirm with a round of heartbeats that it still leads. Any node that has applied this index
+ * may then answer the read. The first half of this file is the leader's side. The second half is the side of a
+ * follower, which asks the leader for the index.
  */
 import { sendCommit, sendHeartbeat } from './heartbeat.js';
 import { explain, type RunningState } from './running-state.js';
@@ -27,7 +27,7 @@ export function onLeaderRead(raft: RunningState, read: PendingRead): void {
     answerRead(raft, read, raft.commitIndex);
     return;
   }
-  // A newer request of the same follower also covers its older one.
+  // A newer request of the same follower also covers that follower's older request.
   if (read.from !== null) reads.waiting = reads.waiting.filter((other) => other.from !== read.from);
   if (reads.waiting.length === 0 && !hasCommittedInTerm(raft)) {
     explain(raft, phrase('reads-delayed'));
@@ -50,7 +50,7 @@ export function releaseReads(raft: RunningState): void {
   for (const read of waiting) onLeaderRead(raft, read);
 }
 
-/** Starts a round if none is in progress. Reads that arrive during a round share the next one. */
+/** Starts a round if none is in progress. Reads that arrive during a round share the next round. */
 function startRound(raft: RunningState, reads: ReadRounds): void {
   if (reads.current !== null || reads.waiting.length === 0 || !hasCommittedInTerm(raft)) return;
   reads.newest = raft.rules.nextRound(reads.newest);
@@ -66,7 +66,10 @@ function startRound(raft: RunningState, reads: ReadRounds): void {
   }
 }
 
-/** Counts the reply to a heartbeat. A reply of an older round proves nothing, because it may be older than the reads. */
+/**
+ * Counts the reply to a heartbeat. A reply of an older round proves nothing, because the reply may have been sent
+ * before the reads arrived.
+ */
 export function confirmRound(raft: RunningState, from: NodeId, round: number): void {
   const current = raft.leadership?.reads.current;
   if (!current || round < current.number || !isVoter(raft.log.membership, from)) return;
@@ -101,7 +104,7 @@ export function answerConfirmedReads(raft: RunningState): void {
  * of three, the leader answers the request of a follower at once. Learners do not count.
  *
  * This is enough: a leader of a later term would need the vote of a node in this quorum, given before the read arrived,
- * and none of them had given one.
+ * and none of these nodes had given such a vote.
  */
 function isConfirmed(raft: RunningState, read: PendingRead, confirmed: readonly NodeId[]): boolean {
   // This is always false in production. A test or a lesson replaces the rule, to show the stale reads that follow.
@@ -122,7 +125,8 @@ function answerRead(raft: RunningState, { from, id }: PendingRead, index: LogInd
     raft.effects.push({ type: 'read-ready', id, index });
     return;
   }
-  // The follower answers the read only after it has applied this index, so it must know that it is committed.
+  // The follower answers the read only after it has applied this index, so the follower must learn that the index is
+  // committed.
   const peer = raft.leadership === null ? null : findProgress(raft.leadership, from);
   if (peer !== null) sendCommit(raft, peer);
   send(raft, from, { type: 'read-index-reply', term: raft.term, id, index });
@@ -136,7 +140,7 @@ export function failLeaderReads(raft: RunningState, reads: ReadRounds): void {
   }
 }
 
-/** Handles a read on a follower. Reads that arrive during a ReadIndex request share the next one. */
+/** Handles a read on a follower. Reads that arrive during a ReadIndex request share the next request. */
 export function requestReadIndex(raft: RunningState, read: number): void {
   const { readIndexRequests } = raft;
   if (raft.leader === null) {
@@ -169,9 +173,9 @@ export function readIndexRetryDue(raft: RunningState): number {
 }
 
 /**
- * A request or its reply may be lost. A new request also covers the reads of the old one. If the leader's messages
- * arrive here but ours do not reach it, no reply will ever come. So after an election timeout the reads fail, and the
- * caller may ask again.
+ * A request or its reply may be lost. A new request also covers the reads of the old request. If the leader's messages
+ * arrive here but this node's messages do not reach the leader, no reply will ever come. So after an election timeout
+ * the reads fail, and the caller may ask again.
  */
 export function retryReadIndex(raft: RunningState): void {
   if (raft.now < readIndexRetryDue(raft)) return;

@@ -2,9 +2,9 @@
  * How a leader replicates its log, and when it commits an entry (paper, 5.3 and 5.4.2). `follower.ts` is the other
  * side.
  *
- * A new leader does not know where the log of a follower matches its own. So it probes: it sends one request at a time,
- * and goes back after each refusal. After the first success it pipelines: it sends batches without waiting for replies
- * (dissertation, 10.2.2).
+ * A new leader does not know where the log of a follower matches its own. So the leader probes: it sends one request at
+ * a time, and goes back after each refusal. After the first success it pipelines: it sends batches without waiting for
+ * replies (dissertation, 10.2.2).
  */
 import { sendCommit } from './heartbeat.js';
 import { explain, type RunningState } from './running-state.js';
@@ -26,8 +26,8 @@ export function replicateToAll(raft: RunningState, leadership: Leadership): void
 }
 
 /**
- * Sends one probe, or batches until `inflight` is full, which keeps a slow follower from filling the buffers. Each of
- * its slots stands for an equal share of `maxInflightBytes`, so a large batch takes several.
+ * Sends one probe, or batches until `inflight` is full, which keeps a slow follower from filling the buffers. Each slot
+ * of `inflight` stands for an equal share of `maxInflightBytes`, so a large batch takes several slots.
  */
 export function replicate(raft: RunningState, peer: Progress): void {
   if (peer.state === 'probe') {
@@ -69,7 +69,8 @@ function sendBatch(raft: RunningState, peer: Progress): readonly Entry[] | null 
   const last = logIndex(previous + entries.length);
   const sentCommit = commitIndex < last ? commitIndex : last;
   if (sentCommit > peer.commitSent) peer.commitSent = sentCommit;
-  // The follower has acknowledged this entry before. With the flag, it can notice that its disk has lost the entry.
+  // The follower has acknowledged this entry before. With the flag, the follower can notice that its disk has lost the
+  // entry.
   const isConfirmed = peer.state === 'probe' && previous > 0 && previous <= peer.matchIndex;
   send(raft, peer.node, {
     type: 'append-request',
@@ -84,7 +85,7 @@ function sendBatch(raft: RunningState, peer: Progress): readonly Entry[] | null 
 
 type AppendReply = MessageOf<'append-reply'>;
 
-/** Advances the follower's progress after a success. After a refusal, it probes at an earlier index. */
+/** Advances the follower's progress after a success. After a refusal, the leader probes at an earlier index. */
 export function onAppendReply(raft: RunningState, peer: Progress, reply: AppendReply): void {
   if (reply.success) {
     peer.awaitsCommit = reply.awaitsCommit === true;
@@ -93,7 +94,8 @@ export function onAppendReply(raft: RunningState, peer: Progress, reply: AppendR
   }
   const { refusedIndex, hint } = reply;
   const answersProbe = peer.state === 'probe' && refusedIndex === peer.nextIndex - 1;
-  // The follower's disk has lost acknowledged entries. Resending is safe: it votes as if it still had them.
+  // The follower's disk has lost acknowledged entries. Resending is safe: the follower votes as if it still had these
+  // entries.
   if (reply.lost === true && answersProbe) peer.matchIndex = logIndex(0);
   // Replies may be late or duplicated. The refusal of an earlier request must not undo newer progress.
   const isStale =
@@ -163,8 +165,8 @@ export function onHeartbeatMatch(raft: RunningState, peer: Progress, matchIndex:
     peer.probedAt = null;
     replicate(raft, peer);
   } else if (nowMinusMargin - peer.movedAt >= 2 * heartbeatMs) {
-    // Probes again if batches are stuck, or if the follower reports a lower match index. The latter means that it has
-    // restarted, and it accepts no commit index until a probe has verified its log.
+    // Probes again if batches are stuck, or if the follower reports a lower match index. A lower index means that the
+    // follower has restarted. It then accepts no commit index until a probe has verified its log.
     if (peer.inflight.length === 0 && matchIndex >= peer.matchIndex) return;
     becomeProbe(peer, peer.matchIndex + 1);
     replicate(raft, peer);
@@ -187,7 +189,7 @@ export function advanceCommit(raft: RunningState): void {
   if (index <= oldCommitIndex) return;
   const entryTerm = log.termAt(index);
   // An entry of an older term can still be overwritten although a majority has it: a node whose last entry has a later
-  // term could win an election without it (paper, figure 8).
+  // term could win an election without that entry (paper, figure 8).
   if (!rules.mayCommitByCount(entryTerm, raft.term)) {
     explain(raft, phrase('commit-delayed', { index, term: String(entryTerm), ownTerm: raft.term }));
     return;
@@ -202,7 +204,7 @@ export function advanceCommit(raft: RunningState): void {
 
 /**
  * Schedules sending the commit index to an idle follower. Entries that are proposed during the short delay carry the
- * index, which saves a message. A follower that has asked for it gets it at once.
+ * index, which saves a message. A follower that has set `awaitsCommit` gets the index without the delay.
  */
 function scheduleCommitUpdate(raft: RunningState, peer: Progress): void {
   const { leadership, config } = raft;

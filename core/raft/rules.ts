@@ -1,18 +1,20 @@
 /**
- * The rules of the protocol as small functions. Tests and the dashboard's lessons replace one with a wrong version, to
- * show what breaks. That is why even constant rules are functions. The numbers refer to README.md.
+ * The rules of the protocol as small functions. Tests and the dashboard's lessons replace a rule with a wrong version,
+ * to show what breaks. That is why even constant rules are functions. The numbers refer to README.md.
  */
 import { isQuorum } from './quorum.js';
 import type { LogIndex, LogPosition, NodeId, Term, Vote } from './types.js';
 
 /** What this node knows about its leader when another node asks for a vote. */
 export interface LeaderContact {
-  /** This node itself leads. */
+  /** True if this node itself leads. */
   readonly leading: boolean;
   readonly leader: NodeId | null;
-  /** Milliseconds since the last message of the leader. Null if none has arrived since this process started. */
+  /**
+   * Milliseconds since the last message of the leader. Null if no such message has arrived since this process started.
+   */
   readonly silenceMs: number | null;
-  /** The connection to the leader is lost, so the leader does not count as reachable. */
+  /** True if the connection to the leader is lost. The leader then does not count as reachable. */
   readonly lost: boolean;
 }
 
@@ -40,7 +42,7 @@ export interface Rules {
   readonly countVote: (granted: readonly NodeId[], voter: NodeId) => readonly NodeId[];
   /** A quorum is a strict majority of the voters, so that any two quorums overlap. */
   readonly isQuorum: (count: number, voters: number) => boolean;
-  /** Rules 9, 10: a node that receives messages from a leader does not help another node to replace it. */
+  /** Rules 9, 10: a node that receives messages from a leader does not help another node to replace that leader. */
   readonly isSticky: (contact: LeaderContact, candidate: NodeId, timeoutMs: number) => boolean;
   /** Rule 11: a voter may campaign, unless it may have lost data (`muted`) or a snapshot is about to replace its log. */
   readonly mayCampaign: (voter: boolean, muted: boolean, installing: boolean) => boolean;

@@ -24,7 +24,7 @@ export interface RunningState extends CommonState {
   random: number;
   /** What Raft's caller must do after this step (one event). Each step resets this field and the following ones. */
   effects: Effect[];
-  /** The lowest index that was truncated in this step. `invariants.ts` checks it. */
+  /** The lowest index that was truncated in this step. `invariants.ts` checks this index. */
   truncatedFrom: LogIndex | null;
   membershipChanged: boolean;
   /** True if a snapshot replaced the log in this step. `invariants.ts` then allows a shorter log. */
@@ -66,7 +66,9 @@ export function dumpState(raft: RunningState): RaftState {
   };
 }
 
-/** Reports why the node made a decision. The logs and the dashboard show this, and the algorithm never reads it. */
+/**
+ * Reports why the node made a decision. The logs and the dashboard show the reason, and the algorithm never reads it.
+ */
 export function explain(raft: RunningState, phrase: Phrase, vote?: VoteAnswer): void {
   raft.effects.push(
     vote === undefined ? { type: 'decision', phrase } : { type: 'decision', phrase, vote },

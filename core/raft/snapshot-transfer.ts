@@ -1,7 +1,7 @@
 /**
  * InstallSnapshot (paper, section 7). A leader removes old entries once a snapshot covers them. A follower that still
  * needs these entries gets the snapshot instead, in chunks. This file has the follower's side first, and the
- * leader's side from `sendSnapshot` on. Raft only tracks offsets: its caller, the driver, does the file I/O.
+ * leader's side from `sendSnapshot` on. Raft only tracks offsets: Raft's caller, the driver, does the file I/O.
  */
 import { InvariantBroken } from './invariants.js';
 import { explain, type RunningState } from './running-state.js';
@@ -25,7 +25,7 @@ export function isInstalling({ incomingSnapshot }: RunningState): boolean {
   return incomingSnapshot.received === incomingSnapshot.snapshot.size;
 }
 
-/** Stores a chunk from the leader. For an unexpected chunk, it replies with the offset that it needs. */
+/** Stores a chunk from the leader. For an unexpected chunk, the follower replies with the offset that it needs. */
 export function onSnapshotChunk(raft: RunningState, { snapshot, offset, data }: Chunk): void {
   if (isInstalling(raft)) return;
   if (commitIfKnown(raft, snapshot)) {
@@ -37,7 +37,7 @@ export function onSnapshotChunk(raft: RunningState, { snapshot, offset, data }: 
   const { received, stored } = incomingSnapshot;
   const end = offset + data.length;
   if (offset !== received || end > snapshot.size || data.length === 0) {
-    // If a chunk is still being written, `onSnapshotStored` replies after that.
+    // If a chunk is still being written, `onSnapshotStored` replies after the write.
     if (stored === received) sendReply(raft, snapshot, stored, false);
     return;
   }
@@ -46,8 +46,9 @@ export function onSnapshotChunk(raft: RunningState, { snapshot, offset, data }: 
 }
 
 /**
- * Returns true if this node already has everything in the snapshot: it is committed (rule 35 in README.md), or the
- * log has its last entry. In the second case, this also commits the log up to that entry (paper, figure 13, step 6).
+ * Returns true if this node already has everything in the snapshot: the snapshot's index is committed here (rule 35 in
+ * README.md), or the log has the snapshot's last entry. In the second case, this also commits the log up to that entry
+ * (paper, figure 13, step 6).
  */
 function commitIfKnown(raft: RunningState, { index, term }: SnapshotMeta): boolean {
   if (raft.rules.isOldSnapshot(index, raft.commitIndex)) return true;
@@ -94,7 +95,9 @@ export function onSnapshotRejected(raft: RunningState, index: LogIndex): void {
   onSnapshotStored(raft, index, 0);
 }
 
-/** The snapshot replaces the whole log, including entries after it that conflict (rule 34 in README.md). */
+/**
+ * The snapshot replaces the whole log, including conflicting entries after the snapshot's index (rule 34 in README.md).
+ */
 export function onSnapshotInstalled(raft: RunningState, snapshot: SnapshotMeta): void {
   const { index, term } = snapshot;
   if (index <= raft.commitIndex) {
@@ -216,7 +219,7 @@ const RESEND_DOUBLINGS_MAX = 4;
 
 /**
  * Sends a chunk again if no reply has arrived for long enough. The waiting time grows, because on a slow link the reply
- * may only be late. The transfer keeps its snapshot: if it changed to each newer one, it might never end.
+ * may only be late. The transfer keeps its snapshot: a transfer that switched to each newer snapshot might never end.
  */
 export function resendChunk(raft: RunningState, peer: Progress): void {
   const { sending } = peer;
@@ -230,7 +233,7 @@ export function resendChunk(raft: RunningState, peer: Progress): void {
   sendChunks(raft, peer);
 }
 
-/** The driver no longer has the file of that snapshot. The transfer starts again with the newest one. */
+/** The driver no longer has the file of that snapshot. The transfer starts again with the newest snapshot. */
 export function onSnapshotGone(raft: RunningState, to: NodeId, index: LogIndex): void {
   const peer = raft.leadership === null ? null : findProgress(raft.leadership, to);
   if (peer?.sending?.snapshot.index !== index) return;
@@ -238,8 +241,8 @@ export function onSnapshotGone(raft: RunningState, to: NodeId, index: LogIndex):
 }
 
 /**
- * Continues from the offset that the follower has stored. If that has not changed, the reply is a duplicate. It gets no
- * answer, because otherwise every later chunk would be sent twice.
+ * Continues from the offset that the follower has stored. If the offset has not changed, the reply is a duplicate. A
+ * duplicate gets no answer, because otherwise every later chunk would be sent twice.
  */
 export function onSnapshotOffset(
   raft: RunningState,
@@ -249,7 +252,7 @@ export function onSnapshotOffset(
   const { sending } = peer;
   if (sending === null || sending.snapshot.index !== index) return;
   if (offset === sending.offset || offset >= sending.snapshot.size) return;
-  // The follower has lost what it had, so the transfer may as well start with the newest snapshot.
+  // The follower has lost the chunks that it had stored, so the transfer may as well start with the newest snapshot.
   if (offset === 0 && raft.snapshot?.index !== index) {
     sendSnapshot(raft, peer);
     return;

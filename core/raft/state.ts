@@ -15,13 +15,15 @@ import { logIndex } from './types.js';
 export interface Timers {
   /** When a node that does not lead starts a pre-vote, unless a leader contacts it. */
   electionDue: number;
-  /** When an early pre-vote starts, or null. A hint causes it: a lost connection to the leader, or a late heartbeat. */
+  /**
+   * When an early pre-vote starts, or null. Its cause is a hint: a lost connection to the leader, or a late heartbeat.
+   */
   hintDue: number | null;
   /** How many pre-votes this hint has started. */
   hintAttempts: number;
-  /** When the last message of a leader arrived. Null if none has arrived since this process started. */
+  /** When the last message of a leader arrived. Null if no such message has arrived since this process started. */
   leaderContactAt: number | null;
-  /** The connection to the current leader is lost, or the leader is suspected. */
+  /** True if the connection to the current leader is lost, or the leader is suspected. */
   leaderLost: boolean;
 }
 
@@ -29,17 +31,20 @@ export interface Timers {
 export interface LeaderDetector extends Detector {
   /** How often the election timer has expired since the last message of a leader. */
   timeouts: number;
-  /** The last term whose leader has announced a heartbeat. A leader with fixed timers does not, so it cannot be watched. */
+  /**
+   * The last term whose leader has announced a heartbeat. A leader with fixed timers announces no heartbeats, so the
+   * detector cannot watch that leader.
+   */
   announcedTerm: Term | null;
   /** The leader that was suspected last. */
   suspect: NodeId | null;
-  /** Until then a leader sends heartbeats more often, because it has just got a request. */
+  /** The time until which a leader sends heartbeats more often, because it has just received a request. */
   busyUntil: number;
 }
 
 /** A pre-vote or an election in progress. */
 export interface Election {
-  /** True if a hint started it, and not the election timer. */
+  /** True if a hint started the election, and not the election timer. */
   readonly hinted: boolean;
   /** True if the leader asked this node to take over. */
   readonly transfer: boolean;
@@ -55,7 +60,7 @@ export interface ReadIndexRequest {
 /** The reads of a follower. */
 export interface ReadIndexRequests {
   nextId: number;
-  /** Requests without a reply, oldest first. A reply to one also answers all earlier ones. */
+  /** Requests without a reply, oldest first. The reply to a request also answers all earlier requests. */
   open: ReadIndexRequest[];
   /** Reads that wait for the next request. */
   waiting: number[];
@@ -69,7 +74,7 @@ export interface IncomingSnapshot {
   readonly snapshot: SnapshotMeta;
   /** How many bytes are stored. */
   stored: number;
-  /** How many bytes the driver was asked to store. It is at least `stored`. */
+  /** How many bytes the driver was asked to store. This number is at least `stored`. */
   received: number;
 }
 
@@ -83,9 +88,9 @@ export interface ReportedState {
 
 /** The term and vote on disk, and the messages that are `held` until a newer record is durable. */
 export interface Outbox {
-  /** The record on disk. Its term is at most the current one. */
+  /** The record on disk. Its term is at most the current term. */
   durable: Vote;
-  /** The record that is being written. There is at most one. */
+  /** The record that is being written. Only one record is written at a time. */
   writing: Vote | null;
   held: { readonly to: NodeId; readonly message: Message }[];
 }
@@ -107,8 +112,9 @@ export interface CommonState {
   /** The newest snapshot on this node's disk. */
   snapshot: SnapshotMeta | null;
   /**
-   * True if this node has no data, but the cluster may have. Its disk may have been replaced, with its votes and
-   * acknowledged entries. So it neither votes nor campaigns until it gets entries, or all nodes are empty.
+   * True if this node has no data, but the cluster may have data. The node's disk may have been replaced, so that its
+   * votes and acknowledged entries are lost. So the node neither votes nor campaigns until it gets entries, or all
+   * nodes are empty.
    */
   muted: boolean;
   readonly timers: Timers;
@@ -166,14 +172,14 @@ export function initialState(config: RaftConfig, start: RaftStart): RaftState {
   const { base, entries, snapshot, membership, commitIndex } = start;
   const last = entries.at(-1) ?? base;
   const generator = { random: config.seed >>> 0 };
-  // If the log has an entry of a term, the node has entered that term, even if its vote record is older. It has not
-  // voted in that term, because the message with a vote waits for the vote record.
+  // If the log has an entry of a term, the node has entered that term, even if its vote record is older. The node has
+  // not voted in that term, because the message with a vote waits for the vote record.
   const { voteAtStart, lastEntryForVoting } = config.rules ?? RULES;
   const vote = voteAtStart(start.vote);
   const { lost = null, ...voteWithoutLost } = vote;
   const termAndVote: Vote =
     last.term > vote.term ? { term: last.term, votedFor: null } : voteWithoutLost;
-  // The record of entries that the disk has lost stays only while the log is still behind them.
+  // The record of entries that the disk has lost stays only while the log is still behind those entries.
   const isStillBehind = lost !== null && lastEntryForVoting(last, lost) === lost;
   const current = isStillBehind ? { ...termAndVote, lost } : termAndVote;
   const snapshotIndex = snapshot?.index ?? base.index;

@@ -1,6 +1,6 @@
 /**
- * The transition to the follower role (paper, figure 4). Leaders, candidates and voters all need it, so it has a file
- * of its own.
+ * The transition to the follower role (paper, figure 4). Leaders, candidates and voters all need this transition, so it
+ * has a file of its own.
  */
 import { InvariantBroken } from './invariants.js';
 import type { RunningState } from './running-state.js';

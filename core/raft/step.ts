@@ -158,7 +158,8 @@ function tick(raft: RunningState): void {
   }
   if (checkLeader(raft)) {
     resetElectionTimer(raft);
-    // The leader is now suspected. The pre-vote needs no random delay, because nodes suspect it at different times.
+    // The leader is now suspected. The pre-vote needs no random delay, because nodes suspect the leader at different
+    // times.
     scheduleEarlyPreVote(raft, raft.now);
   }
   tickEarlyPreVote(raft);
@@ -229,7 +230,10 @@ function onTimeoutNow(raft: RunningState, from: NodeId, term: Term): void {
   startElection(raft, false, true);
 }
 
-/** Handles replies and ReadIndex requests. A higher term makes this node a follower, and a lower one is stale. */
+/**
+ * Handles replies and ReadIndex requests. A higher term makes this node a follower, and a message of a lower term is
+ * stale.
+ */
 function onReplyOrReadRequest(raft: RunningState, from: NodeId, message: Message): void {
   const { leadership, term, rules } = raft;
   if (message.term > term) {

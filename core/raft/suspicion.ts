@@ -1,10 +1,10 @@
 /**
  * Connects Raft to the failure detector, for adaptive timers (`RaftConfig.adaptive`). A fixed election timeout must
- * suit the worst network, so it makes every failover slow.
+ * suit the worst network, so such a timeout makes every failover slow.
  *
- * Instead, the leader says in each heartbeat when it sends the next one. A follower suspects a leader that is late by
- * more than a margin, which adapts to measured delays. A suspicion only starts a pre-vote, so safety does not
- * depend on it.
+ * Instead, the leader says in each heartbeat when it sends the next heartbeat. A follower suspects a leader that is
+ * late by more than a margin, which adapts to measured delays. A suspicion only starts a pre-vote, so safety does not
+ * depend on the detector.
  */
 import * as detection from '../failure-detector/index.js';
 import type { RunningState } from './running-state.js';
@@ -30,7 +30,7 @@ export function marginMs({ detector }: RunningState): number {
 
 /**
  * Records a request of the current leader. Only a periodic heartbeat has `timing`. Any request restarts a stopped detector,
- * because it may be the last one of a leader that has failed.
+ * because the request may be the last message before the leader fails.
  */
 export function watchLeader(raft: RunningState, timing: HeartbeatTiming | undefined): void {
   const { detector, now, config } = raft;
@@ -70,7 +70,9 @@ export function clearSuspicion({ detector, now, config }: RunningState, node: No
   if (detector?.suspect === node) detection.clearSuspicion(detector, now, config.detectorRules);
 }
 
-/** Stops watching a peer whose process has ended. A suspicion of it was right, and must not lengthen the margin. */
+/**
+ * Stops watching a peer whose process has ended. A suspicion of that peer was right, and must not lengthen the margin.
+ */
 export function forgetPeer({ detector, leader }: RunningState, peer: NodeId): void {
   if (detector === null) return;
   if (leader === peer) detection.stopWatching(detector);
@@ -94,7 +96,10 @@ export function observeOwnPause(raft: RunningState, { heartbeatDue, peers }: Lea
   }
 }
 
-/** Schedules the next heartbeat. Returns the timing that the current one announces, or undefined if the timers are fixed. */
+/**
+ * Schedules the next heartbeat. Returns the timing that the current heartbeat announces, or undefined if the timers are
+ * fixed.
+ */
 export function planHeartbeat(
   raft: RunningState,
   leadership: Leadership,

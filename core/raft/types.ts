@@ -54,7 +54,10 @@ export interface EntrySource {
   entryAt(index: LogIndex): Entry;
 }
 
-/** An entry that a node has read at its start. To save memory, the commands of its term right before it may be omitted. */
+/**
+ * An entry that a node has read at its start. To save memory, the commands of the same term right before this entry may
+ * be omitted.
+ */
 export interface RecoveredEntry extends Entry {
   /** Creates the omitted commands, if there are any. */
   readonly omittedBefore?: EntrySource;
@@ -71,8 +74,8 @@ export interface Vote {
   readonly term: Term;
   readonly votedFor: NodeId | null;
   /**
-   * The node entered this term while it had no data and other nodes had some. After a restart it still does not vote
-   * while its log is empty.
+   * True if the node entered this term without data, while other nodes had data. After a restart, the node still does
+   * not vote while its log is empty.
    */
   readonly muted?: true;
   /**
@@ -95,7 +98,10 @@ export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 export interface HeartbeatTiming {
   /** The next heartbeat is sent after this time. */
   readonly intervalMs: number;
-  /** On the leader's clock, in microseconds. The reply echoes it, to measure the round trip. */
+  /**
+   * When the heartbeat was sent, in microseconds of the leader's clock. The reply echoes this time, to measure the
+   * round trip.
+   */
   readonly sentAtUs: number;
   /** The longest round trip between the leader and another node, in microseconds; 0: unknown. */
   readonly roundTripUs: number;
@@ -136,7 +142,10 @@ export type Message =
       readonly type: 'vote-request';
       readonly term: Term;
       readonly last: LogPosition;
-      /** The leader asked the sender to take over, so even nodes with a live leader may vote (dissertation, 3.10). */
+      /**
+       * True if the leader asked the sender to take over. Then even nodes with a live leader may vote (dissertation,
+       * 3.10).
+       */
       readonly transfer: boolean;
     }
   | { readonly type: 'vote-reply'; readonly term: Term; readonly granted: boolean }
@@ -147,7 +156,10 @@ export type Message =
       readonly entries: readonly Entry[];
       /** The leader's commit index, but at most the last index that this message covers. */
       readonly commitIndex: LogIndex;
-      /** The receiver has acknowledged `previous` to this leader. If it is missing now, the disk lost it. */
+      /**
+       * True if the receiver has acknowledged `previous` to this leader. If that entry is missing now, the disk lost
+       * it.
+       */
       readonly confirmed?: true;
     }
   | {
@@ -156,7 +168,10 @@ export type Message =
       readonly success: true;
       /** Up to here the follower's log is durable and equal to the leader's. */
       readonly matchIndex: LogIndex;
-      /** Clients of the follower wait for its commit index, so the leader must not delay that. The driver sets this. */
+      /**
+       * True if clients of the follower wait for the commit index, so the leader must send it without delay. The driver
+       * sets this flag.
+       */
       readonly awaitsCommit?: true;
     }
   | {
@@ -167,7 +182,10 @@ export type Message =
       readonly refusedIndex: LogIndex;
       /** The newest position at or before `refusedIndex` in the follower's log that may match. */
       readonly hint: LogPosition;
-      /** The follower had acknowledged `refusedIndex` and lost it. It has recorded the loss (`Vote.lost`). */
+      /**
+       * True if the follower had acknowledged the entry `refusedIndex`, has lost it, and has recorded the loss
+       * (`Vote.lost`).
+       */
       readonly lost?: true;
     }
   | {
@@ -193,7 +211,7 @@ export type Message =
       readonly type: 'read-index-reply';
       readonly term: Term;
       readonly id: number;
-      /** Null if the receiver is not the leader, or cannot confirm that it is. */
+      /** The read index. Null if the node that was asked is not the leader, or cannot confirm that it leads. */
       readonly index: LogIndex | null;
     }
   | {
@@ -210,7 +228,7 @@ export type Message =
       readonly index: LogIndex;
       /** The next byte that the follower needs. */
       readonly offset: number;
-      /** The whole file is verified and installed. */
+      /** True if the whole file is verified and installed. */
       readonly installed: boolean;
     }
   | { readonly type: 'timeout-now'; readonly term: Term };
@@ -239,7 +257,7 @@ export type RaftEvent =
   | { readonly type: 'log-durable'; readonly last: LogPosition }
   /** The stream from this peer broke, and an immediate redial was refused or reached a new process. */
   | { readonly type: 'connection-lost'; readonly peer: NodeId }
-  /** A long message of the peer is arriving slowly. Its heartbeats wait behind that message. */
+  /** A long message of the peer is arriving slowly. The peer's heartbeats wait behind that message. */
   | { readonly type: 'receiving'; readonly peer: NodeId }
   /** This node's own snapshot is complete. Entries up to `keepAfter` may be removed from memory. */
   | {
@@ -281,7 +299,7 @@ export type Effect =
   | { readonly type: 'truncate-log'; readonly from: LogIndex }
   /** Write these entries, and report `log-durable` after the sync. They are contiguous, and there is at least one. */
   | { readonly type: 'append-log'; readonly entries: readonly Entry[] }
-  /** Send this message at once. Everything that must be durable before it is durable. */
+  /** Send this message at once. The state that the message depends on is already durable. */
   | { readonly type: 'send'; readonly to: NodeId; readonly message: Message }
   /** Entries up to here may be applied. The index only increases. */
   | { readonly type: 'commit'; readonly index: LogIndex }

@@ -18,7 +18,7 @@ import { formatNodes, phrase, type Phrase } from '../events/phrase.js';
 /** For this many heartbeat intervals after the leader's last message, a node refuses other candidates. */
 const STICKY_HEARTBEATS = 10;
 
-/** Why a `muted` node does not vote: it has no data, so its disk may have been replaced, with its earlier votes. */
+/** Why a `muted` node does not vote: it has no data, so its disk may have been replaced, and its earlier votes lost. */
 const WAITS_FOR_DATA = phrase('waits-for-data');
 
 /** Handles RequestVote: enters the candidate's term if that is newer, and then grants or refuses the vote. */
@@ -49,7 +49,7 @@ export function onVoteRequest(
   if (request.term === raft.term) campaignInstead(raft, request.last);
 }
 
-/** Returns the reason to refuse the vote, or null if the candidate gets it. */
+/** Returns the reason to refuse the vote, or null if the candidate gets the vote. */
 function checkVote(
   raft: RunningState,
   from: NodeId,
@@ -69,8 +69,8 @@ function checkVote(
 }
 
 /**
- * Grants the vote. `send` holds the reply back until the vote is on disk, so that a restart can't undo it. A repeated
- * request gets the same answer, because the first reply may have been lost (rules 2 and 4 in README.md).
+ * Grants the vote. `send` holds the reply back until the vote is on disk, so that a restart can't undo the vote. A
+ * repeated request gets the same answer, because the first reply may have been lost (rules 2 and 4 in README.md).
  */
 function grantVote(raft: RunningState, candidate: NodeId, reason: Phrase): void {
   const { term, vote } = raft;
@@ -80,7 +80,7 @@ function grantVote(raft: RunningState, candidate: NodeId, reason: Phrase): void 
     const answer = { candidate, term, preVote: false, granted: true };
     explain(raft, phrase('vote-granted', { node: candidate, term, Reason: reason }), answer);
   }
-  // The candidate needs time to win. A campaign of this node would only disturb it.
+  // The candidate needs time to win. A campaign of this node would only disturb the candidate.
   raft.timers.hintDue = null;
   resetElectionTimer(raft);
   send(raft, candidate, { type: 'vote-reply', term, granted: true });
@@ -95,7 +95,10 @@ function endsTermAnyway({ detector, log }: RunningState, candidate: NodeId): boo
   return detector !== null && isVoter(log.membership, candidate);
 }
 
-/** Answers whether this node would vote for the sender in the next term. That is no promise, so it is not persisted. */
+/**
+ * Answers whether this node would vote for the sender in the next term. The answer is no promise, so it is not
+ * persisted.
+ */
 export function onPreVoteRequest(
   raft: RunningState,
   from: NodeId,
@@ -127,8 +130,8 @@ function checkPreVote(
 }
 
 /**
- * If two nodes lose their leader at the same time, the second one delays its own pre-vote. If their requests cross, the one
- * with the higher id withdraws. Otherwise both would become candidates, and split the vote.
+ * If two nodes lose their leader at the same time, the node that grants a pre-vote delays its own. If their requests
+ * cross, the node with the higher id withdraws. Otherwise both would become candidates, and split the vote.
  */
 function yieldToCandidate(raft: RunningState, to: NodeId): void {
   const { timers } = raft;
@@ -141,8 +144,8 @@ function yieldToCandidate(raft: RunningState, to: NodeId): void {
 }
 
 /**
- * Starts a pre-vote soon if this node has no leader either, and its log is newer than the candidate's. Its earlier
- * attempts may have failed only because the other node had a longer timeout.
+ * Starts a pre-vote soon if this node has no leader either, and its log is newer than the candidate's. This node's
+ * earlier attempts may have failed only because the other node had a longer timeout.
  */
 function campaignInstead(raft: RunningState, last: LogPosition): void {
   const { detector, role, leader, vote, timers } = raft;

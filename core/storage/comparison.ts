@@ -1,6 +1,6 @@
 /**
  * Compares the data directories of several nodes, for `relevo inspect --cluster`. Committed entries and snapshots must
- * have the same bytes on all nodes, so a difference in them shows damage or a bug.
+ * have the same bytes on all nodes, so a difference in these bytes shows damage or a bug.
  */
 import type { InspectedEntry, Inspection } from './inspect.js';
 

@@ -1,7 +1,7 @@
 /**
- * The checksum of all data files, and its text of eight hexadecimal digits. It is CRC-32 as in gzip (RFC 1952, section
- * 8), which detects accidental changes but not attacks. Pure code cannot import zlib, so this file computes it with
- * eight bytes per step ("slicing-by-8", Kounavis and Berry 2005).
+ * The checksum of all data files, and its text of eight hexadecimal digits. The checksum is CRC-32 as in gzip (RFC
+ * 1952, section 8), which detects accidental changes but not attacks. Pure code cannot import zlib, so this file
+ * computes the checksum itself, with eight bytes per step ("slicing-by-8", Kounavis and Berry 2005).
  */
 const POLYNOMIAL = 0xedb88320;
 const TABLES = makeTables();
@@ -11,7 +11,10 @@ const NATIVE_BYTES_MIN = 256;
 type Crc32Function = (bytes: Uint8Array, previousCrc: number) => number;
 let nativeCrc32: Crc32Function | undefined;
 
-/** Installs `crc32` of zlib, which is four times as fast as this code. Browsers and Node before 20.15 lack it. */
+/**
+ * Installs `crc32` of zlib, which is four times as fast as this code. Browsers and Node before 20.15 lack that
+ * function.
+ */
 export function useNativeCrc32(implementation: Crc32Function | undefined): void {
   nativeCrc32 = implementation;
 }

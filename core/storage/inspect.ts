@@ -1,7 +1,7 @@
 /**
  * Describes a data directory for `relevo inspect`: its entries, its snapshots, and whether a node would start with it.
- * It uses the same checks as recovery, but changes nothing. So it also works on the directory of a running node.
- * It holds one file of the log at a time.
+ * The inspection uses the same checks as recovery, but changes nothing. So it also works on the directory of a running
+ * node. It holds one file of the log at a time.
  */
 import { nodeId, type Membership } from '../raft/index.js';
 import { SnapshotReader, NO_READER } from './snapshot/snapshot-file.js';
@@ -77,11 +77,14 @@ export interface InspectedSegment {
   readonly path: string;
   readonly size: number;
   readonly checksum: string;
-  /** The ids of the cluster and the directory that wrote this log file. It is null if the header is damaged. */
+  /** The ids of the cluster and the directory that wrote this log file. Null if the header is damaged. */
   readonly owner: Owner | null;
-  /** The index of its first entry. */
+  /** The index of the file's first entry. */
   readonly first: number;
-  /** How many of its bytes are valid lines of the log. It is 0 after an invalid line, or if a snapshot has replaced the file. */
+  /**
+   * How many bytes of the file are valid lines of the log. The number is 0 if the file comes after an invalid line, or
+   * if a snapshot has replaced the file.
+   */
   readonly validBytes: number;
 }
 
@@ -93,7 +96,7 @@ export interface Inspection {
   readonly base: number;
   /** The index of the last valid entry, or `base` if there is none. */
   readonly last: number;
-  /** The newest entries and notes. `readEntries` has the others. */
+  /** The newest entries and notes. `readEntries` also returns the older entries. */
   readonly entries: readonly InspectedEntry[];
   readonly notes: readonly InspectedNote[];
   /** The highest indexes that the log records as synced and as committed. */
@@ -226,8 +229,8 @@ function* inspectLog(
 }
 
 /**
- * Reads the valid entries of one segment again. They are decoded while the caller iterates. Returns null if a running
- * node has removed or truncated the file since the inspection.
+ * Reads the valid entries of one segment again. The entries are decoded while the caller iterates. Returns null if a
+ * running node has removed or truncated the file since the inspection.
  */
 export function* readEntries(
   inspection: Inspection,
@@ -278,7 +281,9 @@ function classifyEntry(index: number, { committed, confirmed }: Progress): Entry
   return index <= confirmed ? 'synced' : 'written';
 }
 
-/** Runs recovery up to its first write. Recovery checks everything before that, so the verdict is known by then. */
+/**
+ * Runs recovery up to its first write. Recovery checks everything before that write, so the verdict is known by then.
+ */
 function* dryRunRecovery(identity: Identity | null, scan: Scan): Steps<Inspection['verdict']> {
   // Without a valid identity, recovery ends before it compares these placeholders.
   const expected: ExpectedIdentity = identity ?? { clusterId: '', nodeId: nodeId(0), name: '' };

@@ -112,15 +112,15 @@ export function readTruncation(bytes: Uint8Array): Truncation | null {
 }
 
 /**
- * committed.json names an entry that was committed and durable here. Recovery uses it to notice a log whose end is
- * missing. The log alone cannot show that, because an older copy of its newest segment is also valid.
+ * committed.json names an entry that was committed and durable here. Recovery uses this file to notice a log whose end
+ * is missing. The log alone cannot show that, because an older copy of its newest segment is also valid.
  */
 export const encodeCommitted = ({ storeId }: Owner, index: number): Uint8Array =>
   seal('committed', { storeId, index });
 
 /**
  * Throws `Refused` if the file names an entry after `lastIndex`, the end of the log. The node overwrites the file in place
- * without a sync. So only its first line counts, and an invalid file is ignored.
+ * without a sync. So only the file's first line counts, and an invalid file is ignored.
  */
 export function checkCommitted(bytes: Uint8Array, owner: Owner, lastIndex: number): void {
   const line = bytes.subarray(0, bytes.indexOf(LINE_FEED) + 1);

@@ -1,5 +1,5 @@
 /**
- * Tells a file of another release from a damaged one. In every format, the first line of a file begins with
+ * Tells a file of another release from a damaged file. In every format, the first line of a file begins with
  * `{"NAME":{"format":N` and ends with `}`. All else may change, also the checksum.
  */
 import { crc32 } from './crc32.js';
@@ -19,7 +19,7 @@ export function describeOtherFormat(start: Uint8Array): string | null {
   const text = new TextDecoder().decode(line);
   const [, before, format, after] = HEADER.exec(text) ?? [];
   if (format === undefined || Number(format) === FORMAT) return null;
-  // If the checksum fits our own number, then damage has changed the number.
+  // If the checksum is right with this release's format number, then damage has changed the number in the file.
   if (isSealed(new TextEncoder().encode(`${before}${FORMAT}${after}`))) return null;
   return (
     `a newer release of Relevo wrote it in format ${format}, and this release reads format ${FORMAT}. ` +
@@ -27,7 +27,10 @@ export function describeOtherFormat(start: Uint8Array): string | null {
   );
 }
 
-/** Throws `Refused` if a data directory with these names has its snapshots in data/. It would seem to have none. */
+/**
+ * Throws `Refused` if a data directory with these names has its snapshots in data/. Otherwise the directory would seem
+ * to have no snapshots.
+ */
 export function checkLayout(names: readonly string[]): void {
   if (names.includes(IDENTITY) && names.includes('data') && !names.includes(SNAPSHOTS)) {
     refuseFormat(

@@ -8,7 +8,7 @@ export const IDENTITY = 'identity.json';
 export const VOTE = 'vote.json';
 /** This file names an entry that the log must reach. */
 export const COMMITTED = 'committed.json';
-/** The current keys and values, for people. The node writes it, and storage never reads it. */
+/** The current keys and values, for people. The node writes this file, and the storage never reads it. */
 export const KEYS = 'keys.txt';
 /** This file exists from the beginning of a restore until its end. */
 export const RESTORING = 'unfinished-restore.txt';
@@ -21,7 +21,7 @@ export const SNAPSHOTS = 'snapshots';
 export const QUARANTINE = 'quarantine';
 /** The suffix of incomplete files. Recovery removes them. */
 export const UNFINISHED = '.tmp';
-/** The suffix of a snapshot that is being received. Recovery removes it too. */
+/** The suffix of a snapshot that is being received. Recovery removes such a file too. */
 export const PARTIAL = '.part';
 
 /** A node overwrites or removes these files. */

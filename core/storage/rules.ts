@@ -1,6 +1,6 @@
 /**
  * The durability rules of the storage, as named functions. Production always uses `RULES`. A test or a lesson replaces
- * one rule with a wrong one, to show why it is needed. The numbers refer to core/raft/README.md.
+ * one rule with a wrong version, to show why the rule is needed. The numbers refer to core/raft/README.md.
  */
 import type { DiskResult } from './types.js';
 
@@ -11,13 +11,13 @@ export interface StorageRules {
   isDamage(expected: number, confirmed: number): boolean;
   /** Rules 19 and 20: entries are synced before they are reported durable. */
   syncsBeforeReporting(): boolean;
-  /** Rule 32: a new file is synced before it is renamed to the name of the old one. */
+  /** Rule 32: a new file is synced before it is renamed to the name of the old file. */
   syncsBeforeRename(): boolean;
   /** Rule 32: after a file is renamed, created or removed, the directory is synced too. */
   syncsDirectory(): boolean;
   /** The truncation of conflicting entries is synced before new bytes are written. */
   syncsTruncation(): boolean;
-  /** Before a truncation, a file on disk announces it, because a crash may leave it half done. */
+  /** A file on disk announces each truncation in advance, because a crash may leave the truncation half done. */
   announcesCut(): boolean;
   /** Rule 23: returns the last index that a write in progress may report, without entries truncated meanwhile. */
   reportsAfterCut(writing: number, cutFrom: number): number;

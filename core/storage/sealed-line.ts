@@ -2,8 +2,8 @@
  * A sealed line is a JSON line that ends with its own checksum: `{"note":{…},"crc":"0a1b2c3d"}`. All metadata in a data
  * directory has this form, so that recovery can verify each line alone.
  *
- * The checksum covers the bytes before `,"crc":"`. The rest of the line, its tail, has a fixed width, so it is found
- * without parsing. The lines of entries have the same tail (`log/entry-line.ts`).
+ * The checksum covers the bytes before `,"crc":"`. The rest of the line, its tail, has a fixed width, so the tail is
+ * found without parsing. The lines of entries have the same tail (`log/entry-line.ts`).
  */
 import { CHECKSUM_DIGITS, crc32, readHex, writeHex } from './crc32.js';
 import { copies } from '../protobuf/index.js';
@@ -44,7 +44,10 @@ export function checksumAt(bytes: Uint8Array, start: number, end: number): numbe
   return readHex(bytes, tailStart + TAIL_START.length);
 }
 
-/** Returns the field `name` of the sealed line [start, end), or null if it is invalid. `end` excludes the line feed. */
+/**
+ * Returns the field `name` of the sealed line [start, end), or null if the line is invalid. `end` excludes the line
+ * feed.
+ */
 export function unseal(name: string, bytes: Uint8Array, start: number, end: number): unknown {
   const expected = checksumAt(bytes, start, end);
   const bodyEnd = end - TAIL_BYTES;
@@ -55,7 +58,7 @@ export function unseal(name: string, bytes: Uint8Array, start: number, end: numb
   return values.length === 1 ? values[0] : null;
 }
 
-/** Parses a line without its tail, which had the closing brace. Returns null if it is not JSON. */
+/** Parses a line without its tail, which had the closing brace. Returns null if the line is not JSON. */
 function parseBody(body: Uint8Array): unknown {
   try {
     return JSON.parse(decoder.decode(body) + '}');
@@ -93,7 +96,7 @@ export function decodeUtf8(bytes: Uint8Array): string | null {
   }
 }
 
-/** Returns the value in a file that has exactly one sealed line. It is null for any other file. */
+/** Returns the value in a file that has exactly one sealed line. Returns null for any other file. */
 export function unsealFile(name: string, bytes: Uint8Array): unknown {
   if (bytes.length === 0 || bytes.indexOf(LINE_FEED) !== bytes.length - 1) return null;
   return unseal(name, bytes, 0, bytes.length - 1);

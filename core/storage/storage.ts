@@ -1,14 +1,14 @@
 /**
- * `Storage` keeps what Raft must not lose in a crash: the vote, the log and the snapshots. Each node has one.
+ * `Storage` keeps what Raft must not lose in a crash: the vote, the log and the snapshots. Each node has one `Storage`.
  *
- * It does no I/O itself. A method such as `append` submits requests to a `Disk`. The node passes each completion to
- * `complete`, which returns events such as `log-durable`. `LogWriter` writes the log, `Snapshots` the node's own
- * snapshots, and `SnapshotReceiver` those from the leader. FORMAT.md describes the files.
+ * The storage does no I/O itself. A method such as `append` submits requests to a `Disk`. The node passes each
+ * completion to `complete`, which returns events such as `log-durable`. `LogWriter` writes the log, `Snapshots` the
+ * node's own snapshots, and `SnapshotReceiver` the snapshots from the leader. FORMAT.md describes the files.
  *
  * An event reports a vote, an entry or a snapshot only after it is synced, and recovery keeps all that was reported.
- * The log has one write at a time, and entries that arrive in the meantime share the next one (group commit). A failed
- * write or sync is reported once and never retried, and nothing is written after it. The node must give each event to
- * Raft before it passes the next completion.
+ * The log has one write at a time, and entries that arrive in the meantime share the next write (group commit). A failed
+ * write or sync is reported once and never retried, and nothing is written after the failure. The node must give each
+ * event to Raft before passing the next completion to the storage.
  */
 import {
   logIndex,
@@ -145,8 +145,8 @@ export class Storage {
   }
 
   /**
-   * The id of the oldest incomplete write of the log or the vote, or null. The node uses it to detect a stalled disk.
-   * Snapshots do not count, because a large one may take long on a good disk.
+   * The id of the oldest incomplete write of the log or the vote, or null. The node uses this id to detect a stalled
+   * disk. Snapshots do not count, because a large snapshot may take long on a good disk.
    */
   get oldestRequest(): number | null {
     for (const [id, purpose] of this.#requests.waiting) {
@@ -173,22 +173,23 @@ export class Storage {
     return this.#queuedEvents.length > 0 ? this.#queuedEvents.splice(0) : [];
   }
 
-  /** Returns the bytes of the entries [first, last] as in the log, without notes. Do not change them. */
+  /** Returns the bytes of the entries [first, last] as in the log, without notes. Do not change these bytes. */
   linesBetween(first: LogIndex, last: LogIndex): Uint8Array {
     return this.#log.cache.lines(first, last);
   }
 
   /**
-   * Returns the checksum of the entry's line as eight hexadecimal digits. It covers all earlier entries too, and is all
-   * zeros for index 0. Throws if the entry is no longer in the log.
+   * Returns the checksum of the entry's line as eight hexadecimal digits. The checksum covers all earlier entries too,
+   * and is all zeros for index 0. Throws if the entry is no longer in the log.
    */
   chainAt(index: LogIndex): string {
     return hex(this.#log.cache.position(index).chain);
   }
 
   /**
-   * Starts a snapshot of the state at the log entry `marker`, and abandons an older one in progress.
-   * `writeSnapshotSlice` continues it, and `snapshot-saved` reports its end. The storage closes the source.
+   * Starts a snapshot of the state at the log entry `marker`, and abandons an older snapshot in progress.
+   * `writeSnapshotSlice` continues the new snapshot, and `snapshot-saved` reports its end. The storage closes the
+   * source.
    */
   beginSnapshot(marker: Marker, source: SnapshotSource): void {
     this.#snapshots.startWriting(marker, this.#log.cache.position(marker.index), source);
@@ -205,7 +206,7 @@ export class Storage {
   }
 
   /**
-   * Processes at most `budgetLines` lines of the snapshot. Returns true if it can continue at once. Throws
+   * Processes at most `budgetLines` lines of the snapshot. Returns true if the next slice can follow at once. Throws
    * `LineTooLong`, or what the source throws. Call `abandonSnapshot` then.
    */
   writeSnapshotSlice(budgetLines: number): boolean {
@@ -222,7 +223,7 @@ export class Storage {
     return this.#log.bytesBetween(after, upTo);
   }
 
-  /** Evicts lines up to `applied` from memory until `bytesMax` bytes remain. They are read again on demand. */
+  /** Evicts lines up to `applied` from memory until `bytesMax` bytes remain. Evicted lines are read again on demand. */
   evictLog(applied: number, bytesMax: number): void {
     this.#log.evict(applied, bytesMax);
   }
@@ -242,7 +243,7 @@ export class Storage {
     return this.#log.cache.sourceOf(command);
   }
 
-  /** Removes entries up to `keepAfter` from disk and memory, but only those that a snapshot covers. */
+  /** Removes entries up to `keepAfter` from disk and memory, but only entries that a snapshot covers. */
   releaseLog(keepAfter: LogIndex): void {
     this.#log.release(Math.min(keepAfter, this.#snapshots.newestIndex));
   }
@@ -258,8 +259,9 @@ export class Storage {
   }
 
   /**
-   * Stores the next bytes of another node's snapshot, and reports `snapshot-stored` with the offset that it needs next.
-   * After the last bytes it reports `snapshot-installed`, or `snapshot-rejected` and `snapshot-stored` with offset 0.
+   * Stores the next bytes of another node's snapshot, and reports `snapshot-stored` with the offset that is needed
+   * next. After the last bytes, the storage reports `snapshot-installed`, or `snapshot-rejected` and `snapshot-stored`
+   * with offset 0.
    *
    * An installed snapshot replaces the whole log. So do not call this if the log contains the snapshot's last entry.
    */

@@ -78,8 +78,8 @@ export interface Disk {
 }
 
 /**
- * Receives the lines of a snapshot, from the disk or from another node. They come one by one, so that the whole text is
- * never in memory. Only the end of the file shows whether the lines are valid.
+ * Receives the lines of a snapshot, from the disk or from another node. The lines come one by one, so that the whole
+ * text is never in memory. Only the end of the file shows whether the lines are valid.
  */
 export interface StateReader {
   /** A new snapshot begins. All earlier lines are invalid. */
@@ -90,13 +90,15 @@ export interface StateReader {
   finish?(): boolean;
   /** After `finish`, this says why the lines are not a valid state, or is null. An invalid snapshot is rejected. */
   readonly fault?: string | null;
-  /** Whether the caller reads this command of the log before it applies it. Recovery may omit the others. */
+  /**
+   * Returns true if the caller reads this command of the log before applying it. Recovery may omit the other commands.
+   */
   readonly isReadEarly?: (text: string) => boolean;
   /** Receives the text of each valid command in the log, after the lines of the snapshot. */
   addCommand?(text: string): void;
 }
 
-/** Identifies the content of a snapshot. It is the same on all nodes whose states are equal at that index. */
+/** Identifies the content of a snapshot. The hash is the same on all nodes whose states are equal at that index. */
 export interface SnapshotHash {
   readonly index: number;
   /** The CRC-32 in the footer of the file. */
@@ -112,18 +114,22 @@ export interface Identity {
   /** A random id, chosen when the directory was created. */
   readonly storeId: string;
   /**
-   * The first voters of the cluster. A membership in the log or in a snapshot replaces them. It is empty if the cluster
-   * existed before this directory.
+   * The first voters of the cluster. A membership in the log or in a snapshot replaces these voters. The list is empty
+   * if the cluster existed before this directory.
    */
   readonly voters: readonly NodeId[];
-  /** True if a node that was first started as leader has asked for leadership. It asks only once. */
+  /** True if a node that was first started as leader has asked for leadership. The node asks only once. */
   readonly askedToLead: boolean;
   /**
-   * The `source` was restored. A `founder` started empty while only the source had data, so it may vote at once. All other
-   * nodes lack this field. See docs/decisions.md#restore-once.
+   * The node's part in a restore. The `source` is the node that was restored. A `founder` started empty while only the
+   * source had data, so a founder may vote at once. All other nodes lack this field. See
+   * docs/decisions.md#restore-once.
    */
   readonly restore?: 'source' | 'founder';
-  /** The node's own address in NODES at its last start. It is absent until a node has started with this directory. */
+  /**
+   * The node's own address in NODES at its last start. The address is absent until a node has started with this
+   * directory.
+   */
   readonly address?: string;
 }
 
@@ -138,7 +144,7 @@ export interface Recovered {
   readonly entries: readonly RecoveredEntry[];
   /** The position before the first entry. */
   readonly base: LogPosition;
-  /** The log records that entries up to here are committed. It is at least the index of the snapshot. */
+  /** The log records that entries up to here are committed. This index is at least the index of the snapshot. */
   readonly commitIndex: LogIndex;
   readonly snapshot: SnapshotMeta | null;
   readonly snapshotHash: SnapshotHash | null;
@@ -151,7 +157,7 @@ export interface Recovered {
 /** The identity that the directory must have. `clusterId` may also be a cluster's name, or empty to accept any. */
 export type ExpectedIdentity = Pick<Identity, 'clusterId' | 'nodeId' | 'name'>;
 
-/** The directory has no data yet. `Storage.initialise` creates it. */
+/** The directory has no data yet. `Storage.initialise` creates the directory and its files. */
 export interface Blank {
   readonly code: 'blank';
   readonly message: string;
@@ -177,7 +183,10 @@ export type StorageEvent =
   | { readonly type: 'snapshot-saved'; readonly snapshot: SnapshotMeta }
   /** A snapshot that is being received is written up to `offset`, where the leader must continue. */
   | { readonly type: 'snapshot-stored'; readonly index: LogIndex; readonly offset: number }
-  /** A received snapshot is verified and durable. The log now begins after it, and the `StateReader` has its state. */
+  /**
+   * A received snapshot is verified and durable. The log now begins after the snapshot, and the `StateReader` has the
+   * snapshot's state.
+   */
   | { readonly type: 'snapshot-installed'; readonly snapshot: SnapshotMeta }
   /** A received snapshot failed verification and was removed. The transfer starts again. */
   | { readonly type: 'snapshot-rejected'; readonly index: LogIndex; readonly reason: string }
@@ -186,7 +195,7 @@ export type StorageEvent =
       readonly index: LogIndex;
       readonly offset: number;
       readonly token: number;
-      /** Empty if this node no longer has the snapshot. */
+      /** The bytes that were read. Empty if this node no longer has the snapshot. */
       readonly data: Uint8Array;
     }
   | { readonly type: 'identity-saved'; readonly identity: Identity }

@@ -2,20 +2,20 @@
  * Limits the average rate at which a node writes a file that it does not need for safety, such as keys.txt. Such a file has the
  * whole state, so without a limit each small change would cost as much as all data.
  *
- * It is a token bucket of bytes. A file that is larger than the bucket waits until the rate has paid for all of it. All times are
- * in ms of a monotonic clock.
+ * The budget is a token bucket of bytes. A file that is larger than the bucket waits until the bucket has gained the
+ * file's whole size. All times are in ms of a monotonic clock.
  */
 
 export interface WriteBudgetLimits {
   readonly bytesPerSecond: number;
   readonly initialBytes: number;
-  /** The most that is left after a write, however long the rest before it was. */
+  /** The maximum number of bytes that the bucket keeps after a write, however long the pause before that write was. */
   readonly savedBytesMax: number;
 }
 
 export class WriteBudget {
   readonly #limits: WriteBudgetLimits;
-  /** The time at which the bucket was empty. It is in the future if a write took more than the bucket had. */
+  /** The time at which the bucket was empty. This time is in the future if a write took more than the bucket had. */
   #emptyAt: number;
 
   constructor(limits: WriteBudgetLimits, now: number) {

@@ -20,7 +20,7 @@ export const NO_LOGIN = undefined;
 /** The request has a token that is not valid, or no longer. No user can have this name. */
 export const LOGIN_ENDED = '';
 
-/** Who sends a request: the name of a user, `NO_LOGIN`, or `LOGIN_ENDED`. The log stores it in this form. */
+/** Who sends a request: the name of a user, `NO_LOGIN`, or `LOGIN_ENDED`. The log stores the user in this form. */
 export type RequestUser = string | typeof NO_LOGIN;
 
 export const isLoggedIn = (user: RequestUser): user is string =>
@@ -36,13 +36,16 @@ export interface User {
 
 export interface AuthTables {
   readonly enabled: boolean;
-  /** As in etcd, it grows with each change of users and roles, and when authentication is disabled. */
+  /**
+   * The revision of these tables. As in etcd, it grows with each change of users and roles, and when authentication is
+   * disabled.
+   */
   readonly revision: number;
   readonly users: ReadonlyMap<string, User>;
   readonly roles: ReadonlyMap<string, readonly Permission[]>;
 }
 
-/** What a snapshot or a backup has about users. It never changes. */
+/** What a snapshot or a backup has about users. These contents never change. */
 export interface AuthContents {
   readonly tables: AuthTables;
   readonly logins: readonly Login[];
@@ -57,7 +60,7 @@ const EMPTY_TABLES: AuthTables = {
 
 interface UserRights {
   readonly isRoot: boolean;
-  /** The gaps between the user's permissions: the keys that it may not read, and may not write. */
+  /** The gaps between the user's permissions: the keys that the user may not read, and may not write. */
   readonly read: readonly KeyRange[];
   readonly write: readonly KeyRange[];
 }
@@ -76,12 +79,12 @@ export class Auth {
     this.#memoryOfTables = estimateTablesMemory(tables);
   }
 
-  /** Approximately how much memory it takes, in bytes. It is the same on all replicas. */
+  /** Approximately how much memory the users, roles and logins take, in bytes. The value is the same on all replicas. */
   get memory(): number {
     return this.#memoryOfTables + this.logins.memory;
   }
 
-  /** The highest bcrypt cost of all passwords, and at least that of a new one. */
+  /** The highest bcrypt cost of all passwords, and at least the cost of a new password. */
   get highestCost(): number {
     return (this.#highestCost ??= [...this.tables.users.values()].reduce(
       (highest, { verifier }) => Math.max(highest, parseCost(verifier) ?? 0),
@@ -170,7 +173,7 @@ export class Auth {
   logIn({ user, digest, checkedAt }: LogIn, index: number): Refused | null {
     if (!this.enabled) return refusal.authDisabled();
     const existing = this.tables.users.get(user);
-    // The leader verified the password at the revision `checkedAt`. It may have changed since then.
+    // The leader verified the password at the revision `checkedAt`. The password may have changed since then.
     if (existing === undefined || existing.passwordRevision > checkedAt)
       return refusal.loginFailed();
     this.logins.add({ index, digest, user });

@@ -5,7 +5,7 @@
 import { binarySearch } from '../../collections/binary-search.js';
 
 export interface Login {
-  /** The index of the log entry that began it. It is also its id. */
+  /** The index of the log entry that began the login. This index is also the id of the login. */
   readonly index: number;
   readonly digest: string;
   readonly user: string;
@@ -29,7 +29,7 @@ export class LoginTable {
     for (const login of logins) this.add(login);
   }
 
-  /** Approximately how much memory it takes, in bytes. It is the same on all replicas. */
+  /** Approximately how much memory the table takes, in bytes. The value is the same on all replicas. */
   get memory(): number {
     return this.#memory;
   }
@@ -55,7 +55,7 @@ export class LoginTable {
 
   /**
    * `login` must be newer than all others. If the table is full, the oldest login of the user with the most logins
-   * ends. So a user who floods it can't end the logins of others.
+   * ends. So a user who floods the table can't end the logins of others.
    */
   add(login: Login): void {
     const replaced =

@@ -1,6 +1,7 @@
 /**
- * The permission checks for one request. The `authorize` function of each operation receives a `Rights`, and asks it
- * for what the operation needs. It is only created for a user who is logged in and does not have the role root.
+ * The permission checks for one request. The `authorize` function of each operation receives a `Rights`, and checks the
+ * rights that the operation needs. A `Rights` is only created for a user who is logged in and does not have the role
+ * root.
  */
 import { findNextGap } from './auth.js';
 import * as refusal from '../refusal.js';
@@ -31,7 +32,7 @@ export class Rights {
     return this.#state.auth.mayWrite(user, range) ? null : refusal.mayNotWrite(user, range);
   }
 
-  /** A user may attach keys to a lease, renew it or revoke it only with the right to write all its keys. */
+  /** A user may attach keys to a lease, renew it or revoke it only with the right to write all keys of the lease. */
   writeLease(lease: LeaseId): Refused | null {
     return this.#mayAccessKeysOf(lease, 'write') ? null : refusal.mayNotUseLease(lease);
   }

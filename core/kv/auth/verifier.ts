@@ -1,9 +1,9 @@
 /**
  * A verifier is what the state keeps of a password: its bcrypt hash, as in etcd. This file defines which verifiers are
- * valid. The leader computes them outside the state machine, because bcrypt is slow and needs random numbers.
+ * valid. The leader computes verifiers outside the state machine, because bcrypt is slow and needs random numbers.
  */
 
-/** The cost of new verifiers, as in etcd. One check takes about 0.1 s, and each step doubles that. */
+/** The cost of new verifiers, as in etcd. One check takes about 0.1 s, and each step of the cost doubles that time. */
 export const BCRYPT_COST = 10;
 export const BCRYPT_COST_MIN = 4;
 /** etcd allows 31, with which one check takes days. */
@@ -11,7 +11,7 @@ export const BCRYPT_COST_MAX = 14;
 /** bcrypt ignores the rest of a longer password. */
 export const PASSWORD_BYTES_MAX = 72;
 
-/** This verifier matches no password until a new one is set. */
+/** This verifier matches no password until a new password is set. */
 export const LOCKED = '!';
 /** The verifier of a user who was added without a password, and can never get one. */
 export const NO_PASSWORD = '';

@@ -1,7 +1,7 @@
 /**
- * Applies the commands that are not writes of clients. The leader proposes them to keep track of sessions, logins,
- * expired leases, members, epochs (periods of one leader) and the version of the data format. `Store` calls these
- * functions for committed entries.
+ * Applies the commands that are not writes of clients. The leader proposes these commands to keep track of sessions,
+ * logins, expired leases, members, epochs (periods of one leader) and the version of the data format. `Store` calls
+ * these functions for committed entries.
  */
 import type { Command, Write, Applied } from './command.js';
 import { type State, getMemoryUsage } from '../state.js';

@@ -9,8 +9,9 @@ import { decodeCommand, encodeCommand } from './command-text.js';
 import type { Command } from './command.js';
 
 /**
- * The longest text of a command, in bytes of UTF-8. The keys and values of the largest request take up to twice their
- * size, and the rest is for the names of the fields. An entry must fit into one message between nodes.
+ * The longest text of a command, in bytes of UTF-8. In the text, the keys and values of the largest request take up to
+ * twice their size. The rest of the limit is for the names of the fields. An entry must fit into one message between
+ * nodes.
  */
 export const COMMAND_BYTES_MAX = 3 * REQUEST_BYTES_CEILING;
 const REASON_LENGTH_MAX = 120;

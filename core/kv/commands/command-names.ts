@@ -1,6 +1,6 @@
 /**
  * Recognises the few commands that matter before they are applied. A node looks at each entry that it appends, and to
- * decode them all would take too long. So it compares how their text begins.
+ * decode them all would take too long. So the node compares only the beginning of each entry's text.
  */
 const PREFIXES = {
   'begin-epoch': '"begin-epoch":',
@@ -8,7 +8,9 @@ const PREFIXES = {
   'enable-auth': '"auth":{"change":"enable"',
 };
 
-/** The body of a log entry. If its text is on the disk, it has `startsWith`, which need not read all of it. */
+/**
+ * The body of a log entry. If the text is on the disk, the body has `startsWith`, which need not read the whole text.
+ */
 interface CommandBody {
   readonly text: string;
   readonly startsWith?: (prefix: string) => boolean;

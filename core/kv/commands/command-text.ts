@@ -2,8 +2,8 @@
  * Converts a command to the text that the leader proposes to Raft, such as `"put":{"key":"a","value":"b"}`. The text is
  * a JSON object without its braces. core/storage/log/entry-line.ts adds index, term and checksum to make a log line.
  *
- * Each command has exactly one text. `Store` parses it for each committed entry that came from another node or from the
- * disk. A simple put has a fast path, because it is the most frequent command.
+ * Each command has exactly one text. `Store` parses the text for each committed entry that came from another node or
+ * from the disk. A simple put has a fast path, because it is the most frequent command.
  */
 import { flatten } from '../text/conversions.js';
 import { NO_SESSION, type Command, type Write } from './command.js';
@@ -75,7 +75,10 @@ export function encodeCommand(command: Command): string {
   return `${operation},"session":${session},"seq":${sequence},"low":${lowestAwaited}${sum}${time}${user}`;
 }
 
-/** Creates the command of an automatic compaction, without a session. It needs a `user` if authentication is on. */
+/**
+ * Creates the command of an automatic compaction, without a session. The command needs a `user` if authentication is
+ * enabled.
+ */
 export function compaction(revision: number, user?: string): Command {
   const operation = { kind: 'compact', revision, auto: true } as const;
   const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, operation } as const;

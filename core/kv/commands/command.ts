@@ -39,9 +39,15 @@ export type Command =
   | LogIn
   /** Ends the login that began with the entry whose index is `login`. */
   | { readonly kind: 'expire-login'; readonly login: number }
-  /** Records what is known of a member, so that an empty disk under a known id is noticed, and others find the node. */
+  /**
+   * Records what is known of a member, so that an empty disk under a known id is noticed, and other nodes find the
+   * member.
+   */
   | ({ readonly kind: 'member'; readonly node: number } & Member)
-  /** Each leader proposes this first (`epoch.ts`). `clockUs` is its time, in microseconds since 1970. Its name is only for people. */
+  /**
+   * Each leader proposes this first (`epoch.ts`). `clockUs` is the leader's time, in microseconds since 1970. The name
+   * in `leader` is only for people.
+   */
   | {
       readonly kind: 'begin-epoch';
       readonly leader?: string | undefined;

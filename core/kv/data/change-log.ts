@@ -1,8 +1,8 @@
 /**
- * A list of all changes of keys that are still in memory, ordered by revision and sub-revision. It is not the Raft
- * log. `Keyspace` uses it to serve watches, to compute the size of the history, and to find the versions that a
- * compaction frees. An entry only refers to an item: a key with all its versions (`item.ts`). The sub-revision, `sub`,
- * orders the operations of one transaction.
+ * A list of all changes of keys that are still in memory, ordered by revision and sub-revision. This list is not the
+ * Raft log. `Keyspace` uses the list to serve watches, to compute the size of the history, and to find the versions
+ * that a compaction frees. An entry only refers to an item: a key with all its versions (`item.ts`). The sub-revision,
+ * `sub`, orders the operations of one transaction.
  */
 import { Column } from './column.js';
 import { isTombstone, type Item, type Items } from './item.js';
@@ -25,7 +25,7 @@ const IN_TREES = 0;
 /** The key that changed, or all the keys that one large deletion removed. */
 export type ChangedKeys = Handle | KeyIndex;
 
-/** Says whether a reader needs the version that was written at one revision, and replaced at the other. */
+/** Says whether a reader needs the version that was written at one revision, and replaced at a later revision. */
 export type IsNeeded = (writtenAt: number, replacedAt: number) => boolean;
 
 export class ChangeLog {
@@ -38,7 +38,9 @@ export class ChangeLog {
   readonly #subs = new Column();
   /** The prefix sums of the sizes of the entries. The size of an entry is the number of bytes that its removal frees. */
   readonly #byteSums = new Column();
-  /** The bytes that `trimNext` has freed before each entry. Its last position is the next entry to trim. */
+  /**
+   * The bytes that `trimNext` has freed before each entry. The last position of this column is the next entry to trim.
+   */
   readonly #trimmedSums = new Column();
   #oldestIndex = 0;
   #totalBytes = 0;
@@ -55,7 +57,7 @@ export class ChangeLog {
     this.#trimmedSums.push(0);
   }
 
-  /** Adds a put. `previousBytes` is the number of bytes of the pair before it, or 0 if the key did not exist. */
+  /** Adds a put. `previousBytes` is the number of bytes of the previous pair, or 0 if the key did not exist. */
   addPut(item: Handle, revision: number, sub: number, previousBytes: number): void {
     this.#add(item, revision, sub, previousBytes === 0 ? 0 : BYTES_OF_VERSION + previousBytes, 1);
   }
@@ -152,8 +154,8 @@ export class ChangeLog {
   }
 
   /**
-   * Visits the next entry up to `lastRevision`, and frees the value that it replaced, unless that is needed. Returns
-   * false if no entry is left. Large deletions keep their values.
+   * Visits the next entry up to `lastRevision`, and frees the value that it replaced, unless a reader needs that value.
+   * Returns false if no entry is left. Large deletions keep their values.
    */
   trimNext(lastRevision: number, isNeeded: IsNeeded): boolean {
     const revision = this.#revisionAt(this.#trimIndex);
@@ -201,8 +203,8 @@ export class ChangeLog {
   }
 
   /**
-   * Reads the changes from `position` on, in order, up to revision `newest`: at least one if there is one, and then as
-   * many as fit into `units` of work.
+   * Reads the changes from `position` on, in order, up to revision `newest`: at least one change if any exists, and
+   * then as many changes as fit into `units` of work.
    */
   read(position: HistoryPosition, newest: number, work: WorkCounter, units: number): ChangesRead {
     const changes: HistoryChange[] = [];
@@ -248,7 +250,10 @@ export class ChangeLog {
     }
   }
 
-  /** Sorts the entries of one sub-revision by key. None is a tree, because a tree has a sub-revision of its own. */
+  /**
+   * Sorts the entries of one sub-revision by key. None of these entries is a tree, because a tree has a sub-revision of
+   * its own.
+   */
   #sort(first: number, end: number): KeyIndex {
     const [revision, sub] = [this.#revisions.get(first), this.#subs.get(first)];
     if (this.#sortCache?.revision === revision && this.#sortCache.sub === sub)

@@ -7,7 +7,7 @@ const CHUNK_BITS = 13;
 const CHUNK_LENGTH = 2 ** CHUNK_BITS;
 const INITIAL_CHUNK_LENGTH = 8;
 
-/** The list grows and shrinks by chunks, so no step copies all of it. */
+/** The list grows and shrinks by chunks, so no step copies the whole list. */
 export class Column {
   /** The first chunk starts short and doubles, because most stores of the simulator are tiny. */
   readonly #chunks = [new Float64Array(INITIAL_CHUNK_LENGTH)];

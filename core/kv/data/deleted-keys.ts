@@ -1,20 +1,25 @@
 /**
  * The deleted keys whose versions are still in the history. `Keyspace` looks here when it reads an old revision.
  *
- * A large deletion adds all its keys at once, as the tree that was cut out of the current keys. So it does not have to
- * move a million keys from one tree to another.
+ * A large deletion adds all its keys at once, as the tree that was cut out of the current keys. So the deletion does
+ * not have to move a million keys from one tree to another.
  */
 import type { KeyIndex, KeyIterator } from './key-index.js';
 import type { Handle } from './slabs.js';
 import type { ByteString } from '../types.js';
 
-/** Each tree slows down lookups. So with n trees, only a deletion of more than n times this many keys adds another. */
+/**
+ * Each tree slows down lookups. So with n trees, only a deletion of more than n times this many keys adds another tree.
+ */
 const KEYS_PER_TREE = 16;
 
 export class DeletedKeys {
   /** The keys that were added one by one. */
   readonly #single: KeyIndex;
-  /** The keys of large deletions. Some may exist again, and some may be in several trees, with the same item. */
+  /**
+   * The keys of large deletions. Some of these keys may exist again, and some may be in several trees, with the same
+   * item.
+   */
   readonly #trees = new Set<KeyIndex>();
 
   constructor(keys: KeyIndex) {

@@ -12,7 +12,7 @@ import { lengthAt, Slabs, type Handle } from './slabs.js';
 import { compareKeyAt, dataBytesOf, encodedBytesOf, StoredPair, writePair } from './stored-pair.js';
 import type { ByteString, LeaseId, Pair } from '../types.js';
 
-/** The byte offsets in a version's block. Only the newest has a list of older versions and a deletion. */
+/** The byte offsets in a version's block. Only the newest version has a list of older versions and a deletion. */
 const VersionLayout = { sub: 0, older: 4, deletedAt: 8, deletedSub: 16, pair: 20 } as const;
 /** The byte offsets in the block that lists the older versions. The handles [first, end) are in use, oldest first. */
 const ListLayout = { first: 0, end: 4, handles: 8 } as const;
@@ -32,7 +32,10 @@ export function isTombstone(version: Pair): boolean {
 export class Items implements KeysOfItems {
   readonly slabs = new Slabs();
 
-  /** Adds a key with its first version. That is a tombstone only in a snapshot that was compacted at the deletion. */
+  /**
+   * Adds a key with its first version. That version is a tombstone only in a snapshot that was compacted at the
+   * deletion.
+   */
   add(version: Pair, sub: number): Item {
     if (!isTombstone(version)) return this.get(allocateVersion(this.slabs, version, sub));
     // An item needs a block for its key. This placeholder has revision 0, so it is before all real changes.
@@ -127,11 +130,12 @@ export class Item {
   supersede(pair: Pair, sub: number): void {
     const { deletedAt } = this;
     const other = allocateVersion(this.#slabs, pair, sub);
-    // The id of the item must not change. After the swap, it names the new version, and `other` names the previous one.
+    // The id of the item must not change. After the swap, the id names the new version, and `other` names the previous
+    // version.
     this.#slabs.swap(this.id, other);
     this.#write(this.id, VersionLayout.older, this.#read(other, VersionLayout.older));
     this.#addOlder(other);
-    // The deletion was only a field in the header. As an older version, it needs a tombstone.
+    // The deletion was only a field in the header. As an older version, the deletion needs a tombstone.
     if (deletedAt !== NOT_DELETED)
       this.addOldVersion(
         tombstone(pair.key, deletedAt),
@@ -199,7 +203,7 @@ export class Item {
     if (4 * count < this.#capacityOf(list)) this.#resizeOlder(2 * count);
   }
 
-  /** Replaces the value of the pair at `index` by an empty one. The pair must be overwritten or deleted. */
+  /** Replaces the value of the pair at `index` by an empty value. The pair must be overwritten or deleted. */
   dropValueAt(index: number): void {
     const slabs = this.#slabs;
     const handle = this.#handleAt(index);
@@ -248,7 +252,9 @@ export class Item {
     return (this.#slabs.lengthOf(list) - ListLayout.handles) / HANDLE_BYTES;
   }
 
-  /** Moves the handles of the older versions to a new block, and returns it, or `NO_BLOCK` if `capacity` is 0. */
+  /**
+   * Moves the handles of the older versions to a new block, and returns that block, or `NO_BLOCK` if `capacity` is 0.
+   */
   #resizeOlder(capacity: number): Handle {
     const slabs = this.#slabs;
     const [oldList, count] = [this.#read(this.id, VersionLayout.older), this.#olderCount];

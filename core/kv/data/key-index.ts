@@ -1,8 +1,8 @@
 /**
  * The ordered index from keys to their items (`item.ts`). `Keyspace` and `LeaseTable` use it for lookups and ranges.
  *
- * It is a B+-tree whose leaves are linked from left to right. A leaf has only the ids of up to 64 items, so a key takes
- * about 12 bytes of the JavaScript heap, and the garbage collector has no object to visit for it.
+ * The index is a B+-tree whose leaves are linked from left to right. A leaf has only the ids of up to 64 items, so a
+ * key takes about 12 bytes of the JavaScript heap, and the garbage collector has no object to visit for a key.
  */
 import { flatten } from '../text/conversions.js';
 import type { Handle } from './slabs.js';
@@ -17,7 +17,10 @@ export interface KeysOfItems {
 const FAN_OUT = 64;
 /** A node with fewer keys than this is merged with a neighbour, if both fit into one node. */
 const MERGE_BELOW = 16;
-/** A separator is the key between two children. It stays in the heap after its key is deleted, so it is truncated. */
+/**
+ * A separator is the key between two children. A separator stays in the heap after its key is deleted, so separators
+ * are truncated to this size.
+ */
 const SEPARATOR_BYTES_MAX = 128;
 
 interface Leaf {
@@ -28,7 +31,7 @@ interface Leaf {
 
 interface Branch {
   readonly kind: 'branch';
-  /** The separators, ascending. Child i has the keys below separator i. `isAtOrAfter` handles truncated ones. */
+  /** The separators, ascending. Child i has the keys below separator i. `isAtOrAfter` handles truncated separators. */
   readonly separators: string[];
   /** There is one more child than there are separators. */
   readonly children: Node[];
@@ -44,7 +47,7 @@ interface Split {
   readonly right: Node;
 }
 
-/** Walks through items in the order of their keys. Do not use it after the index has changed. */
+/** Walks through items in the order of their keys. Do not use the iterator after the index has changed. */
 export class KeyIterator {
   readonly #items: KeysOfItems;
   readonly #to: string | null;
@@ -203,7 +206,7 @@ export class KeyIndex {
     return rank + lowerBound(this.#items, node, key);
   }
 
-  /** The number of nodes in the tree, which shows how full they are. */
+  /** The number of nodes in the tree, which shows how full the nodes are. */
   get nodeCount(): number {
     return countNodes(this.#root);
   }
@@ -237,7 +240,7 @@ export class KeyIndex {
     this.#size++;
     ids.splice(at, 0, id);
     if (ids.length <= FAN_OUT) return null;
-    // If keys arrive in ascending order, the full leaf stays full, and only the new key goes into the next one.
+    // If keys arrive in ascending order, the full leaf stays full, and only the new key goes into the next leaf.
     const appended = leaf.next === null && at + 1 === ids.length;
     const right: Leaf = {
       kind: 'leaf',
@@ -283,8 +286,8 @@ function splitAt(items: KeysOfItems, node: Node, key: string): Node {
 }
 
 /**
- * Adds a tree of the same height to the end of `left`. All keys of `left` are below `separator`, all others are not.
- * Returns the part that does not fit into `left`, or null.
+ * Adds a tree of the same height to the end of `left`. All keys of `left` are below `separator`, and no key of `right`
+ * is. Returns the part that does not fit into `left`, or null.
  */
 function join(left: Node, right: Node, separator: string): Split | null {
   if (left.kind === 'leaf' && right.kind === 'leaf') {
@@ -319,7 +322,7 @@ function lowerBound(items: KeysOfItems, { ids }: Leaf, key: string): number {
   return low;
 }
 
-/** Returns the position of the key, or the length of the leaf if it is not there. */
+/** Returns the position of the key, or the length of the leaf if the key is not there. */
 function findInLeaf(items: KeysOfItems, leaf: Leaf, key: string): number {
   const at = lowerBound(items, leaf, key);
   const id = leaf.ids[at];

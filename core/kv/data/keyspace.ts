@@ -42,7 +42,7 @@ interface RangeQuery {
   readonly limit: number;
   /** If the pairs have more bytes than this, they are only counted. */
   readonly bytesMax: number;
-  /** Values do not count for `bytesMax`. */
+  /** True if values do not count for `bytesMax`. */
   readonly keysOnly: boolean;
 }
 
@@ -91,7 +91,10 @@ export class Keyspace {
     return this.#compacted;
   }
 
-  /** The oldest revision that is still complete in memory. It is at most `compacted`, and differs between replicas. */
+  /**
+   * The oldest revision that is still complete in memory. This revision is at most `compacted`, and differs between
+   * replicas.
+   */
   get oldestHeld(): number {
     return this.#oldestHeld;
   }
@@ -106,7 +109,7 @@ export class Keyspace {
     return this.#bytes;
   }
 
-  /** Approximately how much memory the keys and their history take, in bytes. It is the same on all replicas. */
+  /** Approximately how much memory the keys and their history take, in bytes. The value is the same on all replicas. */
   get memory(): number {
     return (
       this.#bytes + this.#live.size * MEMORY_OF_KEY + this.#changes.bytes + this.timeline.bytes
@@ -119,14 +122,17 @@ export class Keyspace {
   }
 
   /**
-   * The approximate bytes of the changes at the compacted revision. They stay until the next compaction, because a
-   * watch may begin there. `memory` excludes them, so that a deletion and one compaction make room in a full store.
+   * The approximate bytes of the changes at the compacted revision. These changes stay until the next compaction,
+   * because a watch may begin there. `memory` excludes them, so that a deletion and one compaction make room in a full
+   * store.
    */
   get compactedBytes(): number {
     return this.#changes.bytesBetween(this.#compacted, this.#compacted);
   }
 
-  /** The bytes that deletions have added to the history since this node loaded its state. It never decreases. */
+  /**
+   * The bytes that deletions have added to the history since this node loaded its state. This number never decreases.
+   */
   get deletedBytes(): number {
     return this.#changes.deletedBytes;
   }
@@ -141,7 +147,7 @@ export class Keyspace {
     return this.#changes.lastRevisionToFree(bytes, this.#compacted - 1);
   }
 
-  /** Returns the lowest revision whose compaction leaves at most `bytes` of history, or 0 if none is needed. */
+  /** Returns the lowest revision whose compaction leaves at most `bytes` of history, or 0 if no compaction is needed. */
   revisionLeaving(bytes: number): number {
     return Math.min(this.#revision, this.#changes.revisionLeaving(bytes));
   }
@@ -204,7 +210,10 @@ export class Keyspace {
     return keyCount;
   }
 
-  /** Deletes a tree that was cut out of `#live`. It enters `#deleted` first, so reads during a pause find its keys. */
+  /**
+   * Deletes a tree that was cut out of `#live`. The tree enters `#deleted` first, so reads during a pause find its
+   * keys.
+   */
   *#removeTree(tree: KeyIndex, revision: number, sub: number): Steps<void> {
     this.#deleted.addTree(tree);
     const bytesBefore = this.#bytes;
@@ -236,7 +245,7 @@ export class Keyspace {
     this.#size = this.#live.size;
   }
 
-  /** Finds the pairs of a range. Nothing may change before it is finished. */
+  /** Finds the pairs of a range. Nothing may change before the search is finished. */
   *findPairs(range: KeyRange, query: RangeQuery): Steps<PairsFound> {
     const { at, limit, bytesMax, keysOnly } = query;
     if (range.end === null) return this.#findPair(range.key, query);
@@ -317,8 +326,8 @@ export class Keyspace {
   }
 
   /**
-   * Removes compacted versions from memory, in at most `steps` short steps, but none that a read or a watch from
-   * revision `keepFrom` on needs. Then it defragments the memory. Returns true if there is more to do.
+   * Removes compacted versions from memory, in at most `steps` short steps, but no version that a read or a watch from
+   * revision `keepFrom` on needs. Then defragments the memory. Returns true if there is more to do.
    */
   freeCompacted(steps: number, keepFrom: number): boolean {
     const lastToFree = Math.min(this.#compacted, keepFrom) - 1;
@@ -333,7 +342,7 @@ export class Keyspace {
       if (left === 0) return true;
       this.counter.total++;
       const revision = this.#changes.oldestRevision;
-      // A large deletion is one change with a tree of keys. Each step frees only a few of them.
+      // A large deletion is one change with a tree of keys. Each step frees only a few of these keys.
       if (changed instanceof KeyIndex) {
         for (const id of changed.take('', null, KEYS_DELETED_PER_UNIT))
           this.#freeVersions(id, revision, false);
@@ -345,8 +354,9 @@ export class Keyspace {
   }
 
   /**
-   * Frees the values that the compacted changes up to `lastRevision` replaced, except the needed ones. Unlike
-   * `freeCompacted`, it can pass an open cursor. Returns the number of steps that it did, at most `steps`.
+   * Frees the values that the compacted changes up to `lastRevision` replaced, except the values that a reader needs.
+   * Unlike `freeCompacted`, this method also frees values that are newer than an open cursor. Returns the number of
+   * steps done, at most `steps`.
    */
   trim(steps: number, lastRevision: number, isNeeded: IsNeeded): number {
     this.#oldestHeld = Math.max(this.#oldestHeld, lastRevision);
@@ -370,7 +380,7 @@ export class Keyspace {
     item.free();
   }
 
-  /** Returns the changes from `position` on. They must not have been removed by `freeCompacted`. */
+  /** Returns the changes from `position` on. These changes must not have been removed by `freeCompacted`. */
   changesFrom(position: HistoryPosition, units: number): ChangesRead {
     return this.#changes.read(position, this.#revision, this.counter, units);
   }

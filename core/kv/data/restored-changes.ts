@@ -1,7 +1,7 @@
 /**
  * Rebuilds the `ChangeLog` when a `Keyspace` is restored. A snapshot lists the versions by key, and the change log
- * needs them by revision. There may be millions, so they are sorted outside the JavaScript heap, and the generators
- * yield when their budget of work is used up.
+ * needs them by revision. There may be millions of versions, so they are sorted outside the JavaScript heap, and the
+ * generators yield when their budget of work is used up.
  */
 import type { ChangeLog } from './change-log.js';
 import { Column } from './column.js';

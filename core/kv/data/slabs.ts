@@ -1,10 +1,11 @@
 /**
  * Memory outside the JavaScript heap, for millions of blocks of any size. Blocks are appended to large slabs. When a
- * fifth of a slab is free, `defragment` moves its other blocks away, and the slab is dropped. Because blocks move,
- * callers refer to them by stable handles. Source: Rumble, Kejriwal and Ousterhout, "Log-structured Memory for
+ * fifth of a slab is free, `defragment` moves the slab's remaining blocks away, and the slab is dropped. Because blocks
+ * move, callers refer to them by stable handles. Source: Rumble, Kejriwal and Ousterhout, "Log-structured Memory for
  * DRAM-based Storage" (FAST 2014).
  *
- * The space of a block is never given to another one. So a view of its bytes stays valid after it is moved or freed.
+ * The space of a block is never given to another block. So a view of a block's bytes stays valid after the block is
+ * moved or freed.
  */
 import { Column } from './column.js';
 import { unitsOf } from '../work.js';
@@ -94,7 +95,7 @@ export class Slabs {
     this.#assign(b, slab, start);
   }
 
-  /** Returns the slab that has the block now. `defragment` may move it. */
+  /** Returns the slab that has the block now. `defragment` may move the block. */
   slabOf(handle: Handle): Slab {
     return this.#slabs[Math.floor(this.#addresses.get(handle) / SLAB_BYTES_MAX)] as Slab;
   }

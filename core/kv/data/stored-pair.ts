@@ -1,5 +1,5 @@
 /**
- * A key-value pair in the memory of the store. It is already encoded as etcd's protobuf message KeyValue
+ * A key-value pair in the memory of the store. The pair is already encoded as etcd's protobuf message KeyValue
  * (proto/etcd/kv.proto), so that a response only copies its bytes. Every put and every lookup passes here, so this file
  * reads and writes the varints itself: each byte has seven bits of the number, and the bit 0x80 if another byte
  * follows.
@@ -17,8 +17,8 @@ export const PAIR_METADATA_BYTES = 40;
 const LOOP_COMPARE_BYTES_MAX = 128;
 
 /**
- * Decodes key and value only when they are used. They are getters, so copy a pair with `plainPair` and not with a
- * spread. Later writes and compactions do not change it.
+ * Decodes key and value only when they are used. `key` and `value` are getters, so copy a pair with `plainPair` and not
+ * with a spread. Later writes and compactions do not change a `StoredPair`.
  */
 export class StoredPair implements Pair {
   readonly createRevision: number;
@@ -30,7 +30,7 @@ export class StoredPair implements Pair {
   readonly #start: number;
   readonly #end: number;
   readonly #keyStart: number;
-  /** The read offset of the constructor. Afterwards it is the start of the value. */
+  /** The read offset of the constructor. After the constructor, this offset is the start of the value. */
   #offset: number;
 
   /** `writePair` has written the bytes [start, end). */
@@ -108,7 +108,9 @@ export class StoredPair implements Pair {
   }
 }
 
-/** Compares the key of the pair at `start` with `key`. Lookups call it often, so it creates no `StoredPair`. */
+/**
+ * Compares the key of the pair at `start` with `key`. Lookups call this function often, so it creates no `StoredPair`.
+ */
 export function compareKeyAt(bytes: Uint8Array, start: number, key: ByteString): number {
   let keyStart = start + 1; // Skips the tag. The loop reads the length of the key.
   let length = 0;

@@ -2,9 +2,9 @@
  * When each revision was written, and by whom. The leader writes its clock into each entry, so all replicas have the
  * same timeline. Times are only for people: no write, lease or election reads them.
  *
- * A clock may be wrong, so the stamps keep what the leaders wrote, and readers get corrected times: the highest time so
- * far, without those that are ahead of the newest stamp. These never decrease from one revision to the next. See
- * docs/decisions.md#history.
+ * A clock may be wrong, so the stamps keep what the leaders wrote, and readers get corrected times. A corrected time is
+ * the highest time so far, without times that are ahead of the newest stamp. Corrected times never decrease from one
+ * revision to the next. See docs/decisions.md#history.
  */
 import { binarySearch } from '../../collections/binary-search.js';
 import { Column } from './column.js';
@@ -28,7 +28,7 @@ export class Timeline {
   /** Each name is stored once, and stays until the state is loaded again. */
   readonly #users: (string | undefined)[] = [undefined];
   readonly #idsByUser = new Map<string, number>();
-  /** The indexes after `#first` at which the clock went back. Between them, the times are sorted. */
+  /** The indexes after `#first` at which the clock went back. Between these indexes, the times are sorted. */
   #stepsBack: number[] = [];
   /** The index of the oldest stamp that is not compacted. */
   #first = 0;
@@ -64,7 +64,7 @@ export class Timeline {
     return this.#users.push(copy) - 1;
   }
 
-  /** Returns the corrected time of a revision in the history, or 0 if it is unknown. */
+  /** Returns the corrected time of a revision in the history, or 0 if that time is unknown. */
   timeOf(revision: number): number {
     return this.#correctedTime(this.#indexOf(revision));
   }
@@ -105,14 +105,14 @@ export class Timeline {
     this.#stepsBack = this.#stepsBack.filter((step) => step > this.#first);
   }
 
-  /** Frees the stamps before the one of this revision, which must be compacted. */
+  /** Frees the stamps before the stamp of this revision, which must be compacted. */
   freeBefore(revision: number): void {
     this.#firstHeld = Math.max(this.#firstHeld, this.#indexOf(revision, this.#firstHeld));
     for (const column of [this.#revisions, this.#times, this.#userIds])
       column.dropBefore(this.#firstHeld);
   }
 
-  /** Returns the stamps of this moment, for a snapshot. They must not be freed while it reads them. */
+  /** Returns the stamps of this moment, for a snapshot. The stamps must not be freed while the snapshot reads them. */
   view(): Iterable<Stamp> {
     return this.#read(this.#first, this.#times.length);
   }

@@ -1,6 +1,6 @@
 /**
  * Writes the state as etcd's database file (`schema.ts`), for `etcdctl snapshot save`. The node sends the file in parts
- * while writes continue, and never has all of it in memory.
+ * while writes continue, and never has the whole file in memory.
  */
 import { KeyValue, StoredLease, StoredRole, StoredUser } from '#proto/generated/messages.js';
 import {
@@ -36,7 +36,10 @@ const RUN_LENGTH = 1_024;
 const UNITS_PER_HISTORY_READ = 256;
 const UNITS_PER_ENTRY = 2;
 
-/** Further downloads may start only if all downloads together index at most `INDEXED_KEYS_MAX` keys. */
+/**
+ * This many downloads may always run. Further downloads may start only if all downloads together index at most
+ * `INDEXED_KEYS_MAX` keys.
+ */
 const DOWNLOADS_GUARANTEED = 2;
 const INDEXED_KEYS_MAX = 4_000_000;
 
@@ -51,13 +54,16 @@ interface CapturedState {
 export interface DatabasePart {
   readonly kind: 'database-part';
   readonly revision: number;
-  /** The next bytes of the file. There are none while the node still sorts and measures the data. */
+  /** The next bytes of the file. The array is empty while the node still sorts and measures the data. */
   readonly bytes: Uint8Array;
   /** How many bytes follow this part, or 0 while that is unknown. */
   readonly remaining: number;
 }
 
-/** One download. It needs 8 bytes per key, and pins the history until it is closed. It closes itself at the end. */
+/**
+ * One download. The cursor needs 8 bytes per key, and pins the history while it is open. The cursor closes itself at
+ * the end.
+ */
 export class DatabaseCursor {
   /** A download can't resume on another node after a failover, because leases and users have no history. */
   readonly progress = null;
@@ -140,7 +146,7 @@ export class DatabaseCursor {
     this.#onClose(this);
   }
 
-  /** Yields the bytes of the file. It yields undefined where it may pause without having produced any. */
+  /** Yields the bytes of the file. Yields undefined where the caller may pause although no bytes were produced. */
   *#writeFile(): Generator<Uint8Array | undefined, void> {
     const { compacted, auth } = this.#captured;
     const keyRuns = yield* this.#sortKeyRuns();
@@ -172,7 +178,7 @@ export class DatabaseCursor {
     }
   }
 
-  /** Lists the keys whose version at the compacted revision is older than that, in runs sorted by revision. */
+  /** Lists the keys whose version at the compacted revision is older than that revision, in runs sorted by revision. */
   *#sortKeyRuns(): Steps<Handle[][]> {
     const { compacted } = this.#captured;
     const runs: Handle[][] = [];

@@ -1,6 +1,6 @@
 /**
  * Converts etcd's database file (`schema.ts`) into the snapshot lines with which a new cluster starts. `relevo restore`
- * uses it.
+ * uses this conversion.
  */
 import { isReservedLease } from '../../api/reserved.js';
 import { DatabaseDamaged, DatabaseReader, type FileBytes } from '../../bbolt/index.js';
@@ -18,14 +18,19 @@ import { fromBytes } from '../text/conversions.js';
 /** Statistics of the import, for the report to the operator. Memory is in bytes, as the quota counts it. */
 class ImportCounts {
   keys = 0;
-  /** Replaced versions and deletions in the history. The new state has them only if it keeps the revisions. */
+  /**
+   * Replaced versions and deletions in the history. The new state has these versions only if the import keeps the
+   * revisions.
+   */
   oldVersions = 0;
   /** The memory of the state without its history. */
   memory = 0;
   historyMemory = 0;
   /** The largest key with its value, in bytes. */
   pairBytesMax = 0;
-  /** Keys whose lease is not in the file. etcd never deletes them either. They are restored without a lease. */
+  /**
+   * Keys whose lease is not in the file. etcd never deletes such keys either. These keys are restored without a lease.
+   */
   keysWithoutLease = 0;
   /** Changes that were overwritten within their own revision. Only a watch could see them. */
   replacedChanges = 0;
@@ -66,21 +71,24 @@ export class EtcdImport {
     this.counts = this.#countAndDropProxyLeases(tables.leases);
   }
 
-  /** A Relevo proxy in front of etcd stores deduplication records as keys. This many versions of them are skipped. */
+  /**
+   * A Relevo proxy in front of etcd stores deduplication records as keys. This is the number of their versions that
+   * were skipped.
+   */
   get proxyRecords(): number {
     return this.#versions.proxyRecords;
   }
 
   /**
    * Yields the lines. With `keepsRevisions`, the new cluster continues at the same revision, with the history.
-   * Otherwise it begins at a much higher one.
+   * Otherwise the new cluster begins at a much higher revision.
    */
   *lines(keepsRevisions: boolean): Generator<string, void> {
     const { revision, compacted, counts } = this;
     yield keepsRevisions
       ? movedHead({ revision, compacted, keys: counts.keys }, this)
       : restoredHead(revision, counts.keys, this);
-    // The order within a revision matters only to watches, so only the kept history needs it.
+    // The order within a revision matters only to watches, so only the kept history needs that order.
     const subRevision = (version: StoredVersion): number =>
       keepsRevisions && version.revision >= compacted ? version.sub : 0;
     for (const [version, status] of this.#classifyVersions()) {
@@ -140,7 +148,7 @@ export class EtcdImport {
 
 const REQUIRED_BUCKETS = ['auth', 'authRoles', 'authUsers', 'key', 'lease', 'meta'];
 
-/** The import keeps `current` and `old` versions. Another change of the same revision hides a `replaced` one. */
+/** The import keeps `current` and `old` versions. Another change of the same revision hides a `replaced` version. */
 type VersionStatus = 'current' | 'old' | 'compacted' | 'replaced';
 
 /** `lastOldVersion` and `next` are an earlier and the following version of the same key, or null. */
@@ -154,6 +162,7 @@ function classifyVersion(
   if (next?.revision === revision) return 'replaced';
   if (!isDeletion) return next === null ? 'current' : 'old';
   if (revision < compacted) return 'compacted';
-  // A watch that begins at the compacted revision gets its deletions. A later deletion needs a kept put before it.
+  // A watch that begins at the compacted revision gets the deletions of that revision. A later deletion needs a kept
+  // put before it.
   return revision === compacted || lastOldVersion?.isDeletion === false ? 'old' : 'replaced';
 }

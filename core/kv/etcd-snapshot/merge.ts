@@ -1,7 +1,7 @@
 /**
  * The merge step of a merge sort. etcd orders versions by revision, and Relevo by key, so import and export must sort
- * them. Both sort short lists of references, called runs, and merge the runs while they write. So the data is never
- * copied as a whole.
+ * the versions. Both sort short lists of references, called runs, and merge the runs while they write. So the data is
+ * never copied as a whole.
  */
 
 /** Merges sorted runs lazily. If two values are equal, the value of the earlier run comes first. */

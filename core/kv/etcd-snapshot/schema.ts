@@ -32,7 +32,10 @@ export type BucketName = (typeof BUCKETS)[number];
 export const AUTH_ENABLED = 'authEnabled';
 export const AUTH_REVISION = 'authRevision';
 export const FINISHED_COMPACTION = 'finishedCompactRev';
-/** This revision is above the finished one while etcd removes versions. etcd resumes that work after a restart. */
+/**
+ * This revision is above the revision of the finished compaction while etcd removes versions. etcd resumes that work
+ * after a restart.
+ */
 export const SCHEDULED_COMPACTION = 'scheduledCompactRev';
 export const STORAGE_VERSION = 'storageVersion';
 
@@ -48,7 +51,7 @@ const SECTOR_BYTES = 512;
 export const hasChecksum = (fileBytes: number): boolean =>
   fileBytes % SECTOR_BYTES === CHECKSUM_BYTES;
 
-/** The key of a version: the revision, `_`, the position of the change in it, and `t` for a deletion. */
+/** The key of a version: the revision, `_`, the position of the change within that revision, and `t` for a deletion. */
 export interface RevisionKey {
   readonly revision: number;
   readonly sub: number;

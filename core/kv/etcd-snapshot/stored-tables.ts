@@ -1,6 +1,6 @@
 /**
  * Reads the small buckets of etcd's database for `EtcdImport`: leases, users, roles, alarms and the last compaction.
- * Unlike the versions of the keys, they are kept in memory. The file is not trusted, so each entry is checked.
+ * Unlike the versions of the keys, these buckets are kept in memory. The file is not trusted, so each entry is checked.
  */
 import {
   AlarmMember,
@@ -18,7 +18,9 @@ import { damagedEntryError, readRevision, decodeValue } from './stored-versions.
 import { parseRangeEnd } from '../data/key-range.js';
 import { quoteKey } from '../text/descriptions.js';
 
-/** The auth revision counts changes of users and roles. This limit leaves it room to grow as a safe integer. */
+/**
+ * The auth revision counts changes of users and roles. This limit leaves the revision room to grow as a safe integer.
+ */
 const AUTH_REVISION_MAX = 2 ** 52;
 
 export class StoredTables {

@@ -1,7 +1,7 @@
 /**
- * Reads the versions of the keys in etcd's database for `EtcdImport`. The file has them by revision, and a snapshot
- * needs them by key. The file may be larger than the memory, so only an index of 13 bytes per version is sorted
- * (`merge.ts`).
+ * Reads the versions of the keys in etcd's database for `EtcdImport`. The file orders the versions by revision, and a
+ * snapshot needs them ordered by key. The file may be larger than the memory, so only an index of 13 bytes per version
+ * is sorted (`merge.ts`).
  */
 import { KeyValue } from '#proto/generated/messages.js';
 import { RECORDS_PREFIX } from '../../api/reserved.js';
@@ -40,7 +40,10 @@ interface Location {
 
 export class StoredVersions {
   lastRevision = 1;
-  /** A Relevo proxy in front of etcd stores deduplication records as keys. This many versions of them are skipped. */
+  /**
+   * A Relevo proxy in front of etcd stores deduplication records as keys. This is the number of their versions that
+   * were skipped.
+   */
   proxyRecords = 0;
   readonly #file: FileBytes;
   readonly #runs: Run[] = [];
@@ -132,7 +135,7 @@ export function readRevision(bytes: Uint8Array, entry: StoredEntry): RevisionKey
   );
 }
 
-/** Limits the fields of a decoded message, because each costs memory. A valid value has far fewer. */
+/** Limits the fields of a decoded message, because each field costs memory. A valid value has far fewer fields. */
 const DECODED_FIELDS_MAX = 1_000_000;
 
 /** Decodes the value of an entry as a protobuf message. Throws `DatabaseDamaged`. */

@@ -1,6 +1,6 @@
 /**
- * The write behind etcd's `Alarm` call: it activates or deactivates an alarm. It passes through the log, because an
- * active alarm refuses writes on all nodes (`../alarms.ts`). `definition.ts` explains the parts of an operation.
+ * The write behind etcd's `Alarm` call: it activates or deactivates an alarm. The write passes through the log, because
+ * an active alarm refuses writes on all nodes (`../alarms.ts`). `definition.ts` explains the parts of an operation.
  */
 import { AlarmAction, AlarmType } from '#proto/generated/messages.js';
 import { int64Of } from '../../protobuf/index.js';
@@ -17,7 +17,9 @@ export interface AlarmChange extends Alarm {
 export interface AlarmResult {
   readonly kind: 'alarm';
   readonly revision: number;
-  /** Whether the response lists the alarm. As in etcd, it does if the alarm is active before or after the change. */
+  /**
+   * True if the response lists the alarm. As in etcd, the alarm is listed if it is active before or after the change.
+   */
   readonly isListed: boolean;
 }
 

@@ -1,7 +1,7 @@
 /**
- * The write behind the calls of etcd's Auth service that change users and roles. They all become one `AuthChange`,
- * which `../auth/auth.ts` applies. The two calls with a password begin in `passwords.ts`. `definition.ts` explains the
- * parts of an operation.
+ * The write behind the calls of etcd's Auth service that change users and roles. Each of these calls becomes an
+ * `AuthChange`, which `../auth/auth.ts` applies. The two calls with a password begin in `passwords.ts`. `definition.ts`
+ * explains the parts of an operation.
  */
 import type { Permission as PermissionRequest } from '#proto/generated/messages.js';
 import { Auth } from '../auth/auth.js';
@@ -25,7 +25,9 @@ type AuthMethod =
   | `User${'Delete' | 'GrantRole' | 'RevokeRole'}`
   | `Role${'Add' | 'Delete' | 'GrantPermission' | 'RevokePermission'}`;
 
-/** Names are limited, because each write of a user repeats the name in the log, and each login keeps it in memory. */
+/**
+ * Names are limited, because each write of a user repeats the name in the log, and each login keeps the name in memory.
+ */
 const NAME_LENGTH_MAX = 1_024;
 
 export const authChange: WriteDefinition<AuthChange, AuthResult, AuthMethod> = {
@@ -71,7 +73,8 @@ export const authChange: WriteDefinition<AuthChange, AuthResult, AuthMethod> = {
     const result = (addsData ? checkHeapQuota(state) : null) ?? state.auth.withChange(change);
     if (!(result instanceof Auth)) return result;
     state.auth = result;
-    // The work grows with the size of the tables, because a change copies one and recomputes their memory.
+    // The work grows with the size of the tables, because a change copies one table and recomputes the memory of all
+    // tables.
     state.keyspace.counter.total += unitsOf(result.memory);
     return { kind: 'auth', revision: state.keyspace.revision };
   },

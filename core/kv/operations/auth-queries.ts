@@ -1,6 +1,6 @@
 /**
  * The queries that read users and roles: those of etcd's Auth service, and Relevo's `DescribeAuth` and `CheckRights`. A
- * node answers them from its state, without a log entry. `authorize` returns null to permit a query, and
+ * node answers these queries from its state, without a log entry. `authorize` returns null to permit a query, and
  * `rights.requireRoot()` to reserve it for root. `definition.ts` explains the parts of a query.
  */
 import { isPurpose, PURPOSES, type Purpose } from '../../api/purposes.js';

@@ -1,7 +1,7 @@
 /**
- * The write that adds, promotes, removes or updates a member. Raft uses a membership as soon as it is in the log, so the
- * leader decides before it appends (services/leader/member-changes.ts). The entry records that decision, and the
- * session stores it for a retry. `definition.ts` explains the parts of an operation.
+ * The write that adds, promotes, removes or updates a member. Raft uses a membership as soon as the membership is in
+ * the log, so the leader decides before appending the entry (services/leader/member-changes.ts). The entry records that
+ * decision, and the session stores the result for a retry. `definition.ts` explains the parts of an operation.
  */
 import type { MemberDescription } from '#proto/generated/messages.js';
 import { isRefusalCode } from '../../api/errors.js';
@@ -30,7 +30,7 @@ export interface MemberChangeResult {
   readonly kind: 'change-member';
   readonly revision: number;
   readonly node: number;
-  /** The node adds them when it answers, because only Raft knows them. */
+  /** The members of the cluster. The node adds this list when it answers, because only Raft knows the members. */
   readonly members?: MemberDescription[];
 }
 
@@ -80,7 +80,10 @@ export const changeMember: WriteDefinition<MemberChange, MemberChangeResult, 'Ch
   respond: ({ revision, node, members }) => ({ header: { revision }, id: node, members }),
 };
 
-/** Records the name and the address. An operator knows neither the directory nor the capacity, so these stay. */
+/**
+ * Records the name and the address. An operator knows neither the directory nor the capacity, so these fields keep
+ * their values.
+ */
 export function recordChange(
   change: MemberChange,
   { members, keyspace }: State,

@@ -1,6 +1,6 @@
 /**
- * The queries about the cluster as a whole: its members, leader, alarms and size. A proxy sends them to answer health
- * checks, and etcd's calls for operators. `definition.ts` explains the parts of a query.
+ * The queries about the cluster as a whole: its members, leader, alarms and size. A proxy sends these queries to answer
+ * health checks, and etcd's calls for operators. `definition.ts` explains the parts of a query.
  */
 import { AlarmType, type TransferLeadershipRequest } from '#proto/generated/messages.js';
 import { alarmMessage } from './alarm.js';
@@ -45,7 +45,10 @@ export const describeMembers: QueryDefinition<
   answer: (_, { header, cluster }) => ({ header, ...cluster?.list('applied') }),
 };
 
-/** A transfer changes no replicated state. As a query, it is answered only by a leader that a majority has confirmed. */
+/**
+ * A transfer changes no replicated state. As a query, the request is answered only by a leader that a majority has
+ * confirmed.
+ */
 export const transferLeadership: QueryDefinition<
   TransferLeadershipRequest & { readonly kind: 'transfer' },
   'TransferLeadership'
@@ -62,7 +65,7 @@ export const transferLeadership: QueryDefinition<
   },
 };
 
-/** Lists the alarms that operators have activated. At the quota, it adds NOSPACE for the smallest member. */
+/** Lists the alarms that operators have activated. At the quota, the list also has NOSPACE for the smallest member. */
 function listActiveAlarms(state: State) {
   const { alarms, members, quota } = state;
   if (estimateMemory(state) < quota) return alarms.map(alarmMessage);

@@ -10,7 +10,9 @@ import type { WriteDefinition } from './definition.js';
 export interface Compact {
   readonly kind: 'compact';
   readonly revision: number;
-  /** The leader has started this compaction to limit the history. A client may still compact the same revision. */
+  /**
+   * True if the leader has started this compaction to limit the history. A client may still compact the same revision.
+   */
   readonly auto?: true;
 }
 

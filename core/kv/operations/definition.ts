@@ -29,8 +29,8 @@ export type Response<Method extends NodeMethodName> = NewResponse<Method> & {
 export interface RequestDefinition<Operation extends HasKind, Method extends NodeMethodName> {
   readonly kind: Operation['kind'];
   /**
-   * One function for each gRPC method, which converts the request into the operation, or refuses it. It must not trust
-   * the request. `parseRequest` checks the size.
+   * One function for each gRPC method, which converts the request into the operation, or refuses the request. The
+   * function must not trust the request. `parseRequest` checks the size.
    */
   readonly parse: {
     readonly [Name in Method]: (
@@ -45,7 +45,10 @@ export interface GuardedDefinition<
   Operation extends HasKind,
   Method extends NodeMethodName,
 > extends RequestDefinition<Operation, Method> {
-  /** Returns why the user may not do this, or null. It is not called for root, or while authentication is off. */
+  /**
+   * Returns why the user may not do this, or null. This check is skipped for root, and while authentication is
+   * disabled.
+   */
   authorize(operation: Operation, rights: Rights): Refused | null;
   /** Names the keys, leases or users for the audit log, but never a value. `refused` is null after a success. */
   subject?(operation: Operation, refused: Refused | null): string;
@@ -79,8 +82,8 @@ export interface WriteDefinition<
   /** Reduces the result to the few numbers that the session stores for a retry. */
   remember(result: Result): ResultSummary;
   /**
-   * Rebuilds the result for a retry. It has no access to the state, so its work depends only on the size of the
-   * request. The result omits all pairs (`../sessions/outline.ts`). Returns null if `summary` belongs to another
+   * Rebuilds the result for a retry. This function has no access to the state, so its work depends only on the size of
+   * the request. The result omits all pairs (`../sessions/outline.ts`). Returns null if `summary` belongs to another
    * operation.
    */
   recall(operation: Operation, summary: Required<ResultSummary>): Result | null;
@@ -109,24 +112,27 @@ export interface Entry {
   readonly user: string | undefined;
 }
 
-/** A read with a short response. The node answers it when its state is as recent as the gRPC method requires. */
+/**
+ * A read with a short response. The node answers a query when the node's state is as recent as the gRPC method
+ * requires.
+ */
 export interface QueryDefinition<
   Query extends HasKind,
   Method extends NodeMethodName,
 > extends GuardedDefinition<Query, Method> {
-  /** The query needs no login. */
+  /** True if the query needs no login. */
   readonly isPublic?: true;
   /** Returns the response, or null to make the node retry the query a moment later. */
   answer(query: Query, context: QueryContext): Response<Method> | Refused | null;
 }
 
-/** What a query needs from the node, because it is not in the replicated state. */
+/** What a query needs from the node, because the replicated state does not have this information. */
 export interface NodeContext {
   /** The caller. It is undefined without a login, and while authentication is disabled. */
   readonly user: string | undefined;
-  /** This is null unless the method is one that only the leader answers. */
+  /** The deadlines of the leases. Null unless only the leader answers the method. */
   readonly deadlines: LeaseDeadlines | null;
-  /** It is absent where a store runs without Raft. */
+  /** The access to Raft. It is absent where a store runs without Raft. */
   readonly cluster?: ClusterContext | undefined;
   audit(): void;
 }
@@ -135,9 +141,9 @@ export interface NodeContext {
 export interface ClusterContext {
   /** Lists the applied members, as etcd's API shows them. */
   describe(): MemberDescription[];
-  /** Lists the applied members, or those in the log. */
+  /** Lists the applied members, or the members in the log. */
   list(which: 'applied' | 'logged'): Omit<DescribeMembersResponse, 'header'>;
-  /** Returns null while the transfer runs. Then call it again. `onBegin` precedes each attempt. */
+  /** Returns null while the transfer runs. Then call this method again. `onBegin` precedes each attempt. */
   transfer(
     request: TransferLeadershipRequest,
     onBegin: () => void,
@@ -155,7 +161,7 @@ export interface QueryContext extends NodeContext {
 
 /** When the leases end. Only the leader knows this. */
 export interface LeaseDeadlines {
-  /** Gives the lease its full time to live again. Returns false if its expiry is already in the log. */
+  /** Gives the lease its full time to live again. Returns false if the lease's expiry is already in the log. */
   renew(lease: LeaseView): boolean;
   leftMs(lease: LeaseView): number;
 }

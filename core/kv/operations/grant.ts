@@ -49,7 +49,7 @@ export const grant: WriteDefinition<Grant, GrantResult, 'LeaseGrant'> = {
     leases.add({ lease, ttl, granted: index });
     return { kind: 'grant', revision: keyspace.revision, lease, ttl };
   },
-  // Each leader has its own minimum, so the entry of a retry may have another `ttl` than the lease.
+  // Each leader has its own minimum time to live, so the entry of a retry may have another `ttl` than the lease.
   remember: ({ revision, lease, ttl }) => ({ revision, value: lease, ttl }),
   recall: (_, { revision, value, ttl }) => ({ kind: 'grant', revision, lease: value, ttl }),
   respond: ({ revision, lease, ttl }) => ({ header: { revision }, ID: lease, TTL: ttl }),

@@ -1,6 +1,6 @@
 /**
  * The functions with which a node handles any operation: parse the request, check the rights, and encode the response.
- * Each finds the definition of the operation in `table.ts`, so a new operation needs no change here.
+ * Each function finds the definition of the operation in `table.ts`, so a new operation needs no change here.
  */
 import { METHODS, type Method, type NodeMethodName } from '../../api/methods.js';
 import { countedBytesOfWrite, receivedBytesMax } from '../../api/sizes.js';
@@ -64,7 +64,10 @@ const GUARDED_BY_KIND = indexByKind<GuardedDefinition<Guarded, never>>([
   saveSnapshot,
 ]);
 
-/** An operation may have several gRPC methods. The first is enough here: they share route and response fields. */
+/**
+ * An operation may have several gRPC methods. The first method is enough here, because all methods of an operation
+ * share route and response fields.
+ */
 const METHOD_BY_KIND = new Map<string, Method>(
   DEFINITIONS.map(({ kind, parse }) => [kind, METHODS[Object.keys(parse)[0] as NodeMethodName]]),
 );
@@ -109,7 +112,7 @@ export function parseRequest(
   return checkSize(operation, payload.length, limits) ?? operation;
 }
 
-/** As in etcd, a request that only reads may be a little larger than a write. So it can name the longest key. */
+/** As in etcd, a request that only reads may be a little larger than a write. So a read can name the longest key. */
 function checkSize(
   operation: AnyOperation,
   bytes: number,

@@ -1,7 +1,7 @@
 /**
- * The queries about leases: keep-alives, the remaining time, and lists. They need no log entry, because the deadlines
- * are only in the memory of the leader. As in etcd, a missing lease is not an error. If `answer` returns null, the node
- * retries the query a moment later. `definition.ts` explains the other parts of a query.
+ * The queries about leases: keep-alives, the remaining time, and lists. These queries need no log entry, because the
+ * deadlines are only in the memory of the leader. As in etcd, a missing lease is not an error. If `answer` returns
+ * null, the node retries the query a moment later. `definition.ts` explains the other parts of a query.
  */
 import { RENEWED_LEASES_MAX } from '../../api/sizes.js';
 import { mayNotSeeLease, refused } from '../refusal.js';
@@ -59,7 +59,9 @@ export const renewLeases: QueryDefinition<
   },
 };
 
-/** Returns the new time to live in seconds, or 0 for a missing lease. Returns null while its expiry is pending. */
+/**
+ * Returns the new time to live in seconds, or 0 for a missing lease. Returns null while the lease's expiry is pending.
+ */
 function renew(id: LeaseId, { state, deadlines }: QueryContext): number | null {
   const lease = state.leases.get(id);
   if (lease === undefined) return 0;

@@ -1,7 +1,7 @@
 /**
  * Parses the requests that contain a password: a login, a new user, and a new password. A password must never enter the
- * log. So these are not writes yet: the leader first verifies or hashes the password, and then proposes a command
- * without it.
+ * log. So these requests are not writes yet: the leader first verifies or hashes the password, and then proposes a
+ * command without the password.
  */
 import { fromBase64 } from '../text/base64.js';
 import { fromText } from '../text/conversions.js';
@@ -73,7 +73,10 @@ function parsePassword(
   return refused('password-too-long', message);
 }
 
-/** An empty `hash` means no password. Any other is a bcrypt hash in base64. Decoded, it is called the verifier. */
+/**
+ * An empty `hash` means no password. Any other value is a bcrypt hash in base64. The decoded hash is called the
+ * verifier.
+ */
 function parseHash(kind: AuthChange['change'], user: string, hash: string): NewPassword | Refused {
   const verifier = fromBase64(hash) ?? '';
   if (hash !== '' && parseCost(verifier) === null) {

@@ -2,7 +2,7 @@
  * The write behind etcd's `Put` call. It sets the value of one key, alone or as a step of a transaction.
  *
  * The leader parses the request, and writes the put into the log as `"put":{"key":"a","value":"b"}`. When the entry is
- * committed, every node executes it, and the leader responds. `definition.ts` explains each part of the definition.
+ * committed, every node executes the put, and the leader responds. `definition.ts` explains each part of the definition.
  */
 import type { PutRequest } from '#proto/generated/messages.js';
 import { describeForAudit, describeKeys, describeValue } from '../text/descriptions.js';
@@ -26,7 +26,7 @@ export const put: WriteDefinition<Put, PutResult, 'Put'> = {
     const problem = rights.write(range) ?? (prevKv ? rights.read(range) : null);
     if (problem !== null || lease === NO_LEASE) return problem;
     // Revoking a lease needs write access to all its keys. Without this check, any user could attach a key to a lease,
-    // and so prevent its owner from revoking it.
+    // and so prevent the lease's owner from revoking the lease.
     return rights.writeLease(lease);
   },
   isAudited: () => false,

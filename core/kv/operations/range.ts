@@ -1,6 +1,7 @@
 /**
  * The operation behind etcd's `Range` call, which reads a key or a range of keys. A range alone needs no log entry
- * (`Store.read`). It has a `WriteDefinition` (`definition.ts`) because a transaction in the log may contain it.
+ * (`Store.read`). The operation has a `WriteDefinition` (`definition.ts`) because a transaction in the log may contain
+ * a range.
  */
 import type { RangeRequest } from '#proto/generated/messages.js';
 import { describeForAudit, describeKeys } from '../text/descriptions.js';
@@ -54,7 +55,7 @@ export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> =
   // A retry gets an outline: the result without its pairs, which the session does not store.
   recall: buildOutline,
   respond({ revision, pairs, more, count }, { keysOnly, sortTarget }) {
-    // etcd 3.7 omits the leases from a keys-only response, unless it has read the values to sort by them.
+    // etcd 3.7 omits the leases from a keys-only response, unless etcd has read the values for a sort by value.
     const hasLeases = !keysOnly || sortTarget === 'value';
     const kvs = pairs.map(
       hasLeases ? encodable : (pair) => ({ ...plainPair(pair), lease: NO_LEASE }),

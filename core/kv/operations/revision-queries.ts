@@ -1,6 +1,7 @@
 /**
  * The queries about the times and users of revisions (`../data/timeline.ts`). Every user may ask for times, because
- * each response shows the progress of the revision anyway. Only a reader of a key learns who has changed it.
+ * each response shows the progress of the revision anyway. Only a user who may read a key learns who has changed that
+ * key.
  */
 import { DESCRIBED_REVISIONS_MAX } from '../../api/sizes.js';
 import type { Keyspace } from '../data/keyspace.js';
@@ -11,7 +12,7 @@ import type { QueryDefinition } from './definition.js';
 
 interface RevisionKey {
   readonly revision: number;
-  /** It is empty if the caller asks only for the time. */
+  /** The key whose writer the caller wants to know. It is empty if the caller asks only for the time. */
   readonly key: ByteString;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The request behind `etcdctl snapshot save`. This file only parses and authorizes it. The node then sends the whole
- * state in parts, as etcd's database file (`../etcd-snapshot/export.ts`), and the proxy adds the checksum.
+ * The request behind `etcdctl snapshot save`. This file only parses and authorizes the request. The node then sends the
+ * whole state in parts, as etcd's database file (`../etcd-snapshot/export.ts`), and the proxy adds the checksum.
  */
 import type { GuardedDefinition } from './definition.js';
 

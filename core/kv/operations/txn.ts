@@ -19,7 +19,10 @@ import { deleteRange } from './delete.js';
 import { put } from './put.js';
 import { range } from './range.js';
 
-/** This limits only refused transactions. For an executed one, the audit log lists all ranges. */
+/**
+ * The maximum number of ranges in the audit log for a refused transaction. For an executed transaction, the audit log
+ * lists all ranges.
+ */
 const AUDITED_RANGES_MAX = 10;
 
 const STEP_CODEC: text.FieldCodec<Operation> = {
@@ -77,7 +80,7 @@ export const txn: WriteDefinition<Txn, TxnResult, 'Txn'> = {
     const counts: number[] = [];
     const branches: boolean[] = [];
     collectDetails(result, counts, branches);
-    // `push` leaves spare capacity in an array. `slice` drops it, so that the memory estimate is correct.
+    // `push` leaves spare capacity in an array. `slice` drops that capacity, so that the memory estimate is correct.
     return { revision: result.revision, counts: counts.slice(), branches: branches.slice() };
   },
   detailsMax: ({ success, failure }) => 1 + Math.max(countDetails(success), countDetails(failure)),
@@ -142,7 +145,8 @@ function parseStep(
   if (requestRange) {
     const parsed = range.parse.Range(requestRange, limits);
     const { revision } = requestRange;
-    // Parsing turns a negative revision into 0. Within a transaction, etcd may refuse it as compacted, so keep it.
+    // Parsing turns a negative revision into 0. Within a transaction, etcd may refuse a negative revision as compacted,
+    // so keep the original number.
     return parsed.kind === 'range' && revision < 0
       ? { ...parsed, negativeRevision: revision }
       : parsed;

@@ -1,7 +1,7 @@
 /**
  * Reads the pairs for the response to one operation, for `Execution`. A small transaction could ask for all data many
  * times, so the size and the work are limited. Pairs above the limits are omitted, and the client or the proxy reads
- * them afterwards with separate ranges (core/api/omitted-pairs.ts).
+ * the omitted pairs afterwards with separate ranges (core/api/omitted-pairs.ts).
  */
 import { NEWEST, type Keyspace } from '../data/keyspace.js';
 import { omittedRange } from '../sessions/outline.js';
@@ -14,13 +14,16 @@ import { unitsOf, type Steps } from '../work.js';
 export const READ_BYTES_MAX = 4 * 1024 * 1024;
 /** After this many units of work (`work.ts`), the remaining ranges of a transaction are omitted. */
 const READ_UNITS_MAX = 100_000;
-/** The most keys that a read-only transaction may visit. It also limits each transaction's ranges at old revisions. */
+/**
+ * The most keys that a read-only transaction may visit. This number also limits each transaction's ranges at old
+ * revisions.
+ */
 export const TXN_READ_KEYS_MAX = 10_000;
 
 /** What the reader omits may differ between replicas, so its results must never become part of the state. */
 export class AnswerReader {
   readonly #keyspace: Keyspace;
-  /** This becomes negative when a pair does not fit. */
+  /** The bytes that may still be read. The number becomes negative when a pair does not fit. */
   #bytesLeft: number;
   #unitsLeft = READ_UNITS_MAX;
   #hasOmittedRange = false;
@@ -93,7 +96,7 @@ export class AnswerReader {
     return pairs;
   }
 
-  /** Returns the previous pair of a put, or null if there is none or it does not fit. */
+  /** Returns the previous pair of a put, or null if that pair does not exist or does not fit. */
   previousPair(pair: Pair | undefined): Pair | null {
     if (pair === undefined) return null;
     this.#bytesLeft -= bytesOfPair(pair);

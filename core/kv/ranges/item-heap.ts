@@ -1,12 +1,15 @@
 /**
  * A bounded max-heap, with which `range-selection.ts` finds and sorts the first n items of a range. Its root is the
  * last of the kept items. Heapsort fits here because it can pause after any item and needs no second list. An item is
- * the numeric handle of a key, so this heap needs no objects, unlike the one in core/collections.
+ * the numeric handle of a key, so this heap needs no objects, unlike the heap in core/collections.
  */
 import type { Handle } from '../data/slabs.js';
 import type { Steps, WorkCounter } from '../work.js';
 
-/** Returns whether `a` sorts before `b`. A rank is a numeric sort key. It decides most comparisons without a lookup. */
+/**
+ * Returns whether `a` sorts before `b`. A rank is a numeric sort key. The ranks decide most comparisons without a
+ * lookup.
+ */
 export type IsBefore = (a: Handle, rankA: number, b: Handle, rankB: number) => boolean;
 
 export class ItemHeap {

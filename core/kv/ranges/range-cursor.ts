@@ -1,7 +1,8 @@
 /**
  * Reads a long range at one revision, in parts, while writes continue. `Store.beginRange` opens the cursor, and the
  * node sends each part as one message of the response. The versions of that revision stay in memory until the cursor is
- * closed. It closes itself at the end of the range. `History` closes it earlier if its versions take too much memory.
+ * closed. The cursor closes itself at the end of the range. `History` closes the cursor earlier if these versions take
+ * too much memory.
  */
 import { NEWEST, type Keyspace } from '../data/keyspace.js';
 import {
@@ -20,9 +21,12 @@ import { READER_CLOSED } from '../refusal.js';
 /** The limits for one part, which takes about 2 ms: the keys that it visits, and the approximate bytes of its pairs. */
 const KEYS_PER_PART = 1_000;
 const BYTES_PER_PART = 256 * 1024;
-/** A step that only filters and sorts (`SelectingScan`) encodes nothing. So it visits this many times as many keys. */
+/**
+ * A step that only filters and sorts (`SelectingScan`) encodes nothing. So such a step visits this many times as many
+ * keys.
+ */
 export const SELECTING_FACTOR = 10;
-/** The most pairs that one pass through a range selects. They take 2 MiB in all. */
+/** The maximum number of pairs that one pass through a range selects. These pairs take 2 MiB in all. */
 const PAIRS_PER_PASS = 128 * 1024;
 const BYTES_PER_SELECTED_PAIR = 16;
 
@@ -35,7 +39,7 @@ export function bytesToSelect(range: Range): number {
 /** A range with at most this many keys is read in one piece. */
 export const LONG_RANGE_KEYS = KEYS_PER_PART;
 
-/** One part of the answer. Only the last one has `more`, and a `count` that is sure to be complete. */
+/** One part of the answer. Only the last part has `more`, and a `count` that is sure to be complete. */
 interface Part extends Pick<RangeResult, 'pairs' | 'more' | 'count'> {
   readonly isLast: boolean;
 }
@@ -76,7 +80,7 @@ export class RangeCursor {
     this.#partCount = progress?.messages ?? 0;
     this.#onClose = onClose;
     const mayCount = progress === undefined && !isApplying;
-    // The response reports the total count. If the index gives it cheaply, the scan can stop at the limit.
+    // The response reports the total count. If the index gives that count cheaply, the scan can stop at the limit.
     const count = mayCount ? keyspace.countAsOf(range, revision, KEYS_PER_PART) : null;
     const position = progress ?? { nextKey: range.key, sent: 0, counted: 0, count };
     this.#scan = needsSelection(range)
@@ -89,7 +93,7 @@ export class RangeCursor {
     return { revision: this.#headerRevision, messages: this.#partCount, ...this.#scan.position };
   }
 
-  /** The number of parts that all nodes together have returned. It is 0 again if the read had to restart. */
+  /** The number of parts that all nodes together have returned. The number is 0 again if the read had to restart. */
   get parts(): number {
     return this.#partCount;
   }
@@ -174,7 +178,8 @@ class KeyOrderScan implements Scan {
 /**
  * Reads a range that is sorted or filtered. It selects the next pairs in a pass through the whole range, returns them,
  * and begins another pass. So a long response costs several passes, but no more memory. During a pass the parts are
- * empty. The node still sends them, to show that it is alive and to notice a client that has stopped reading.
+ * empty. The node still sends the empty parts, to show that the node is alive and to notice a client that has stopped
+ * reading.
  */
 class SelectingScan implements Scan {
   readonly #keyspace: Keyspace;
@@ -195,7 +200,7 @@ class SelectingScan implements Scan {
     this.#lastSent = sent === 0 ? undefined : keyspace.getAsOf(nextKey, asOf);
   }
 
-  /** Here `nextKey` is the key of the last pair that was sent. A node that resumes looks up its value by that key. */
+  /** Here `nextKey` is the key of the last pair that was sent. A node that resumes looks up that pair by its key. */
   get position(): ScanPosition {
     const nextKey = this.#lastSent?.key ?? this.#range.key;
     return { nextKey, sent: this.#sent, counted: this.#sent, count: null };

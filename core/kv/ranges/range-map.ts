@@ -1,6 +1,7 @@
 /**
- * A map from ranges of keys to values. A node uses it to find the watches that a changed key belongs to. Single keys
- * and prefixes are in hash maps, so their number does not matter. Other ranges are rare, and are compared one by one.
+ * A map from ranges of keys to values. A node uses this map to find the watches that a changed key belongs to. Single
+ * keys and prefixes are in hash maps, so their number does not matter. Other ranges are rare, and are compared one by
+ * one.
  */
 import type { ByteString, KeyRange } from '../types.js';
 import { asPrefix, inRange } from '../data/key-range.js';
@@ -22,7 +23,7 @@ export class RangeMap<Value> {
     }
   }
 
-  /** `range` must be the one that the value was added with. */
+  /** `range` must be the range that the value was added with. */
   delete(range: KeyRange, value: Value): void {
     const prefix = asPrefix(range);
     if (range.end === null) deleteFrom(this.#singleKeys, range.key, value);

@@ -64,16 +64,16 @@ export function estimateValueSortWork(keyspace: Keyspace, range: Range, asOf: nu
 export interface SelectionQuery {
   /** The revision to read, or `NEWEST`. */
   readonly at: number;
-  /** If this is set, only the pairs that sort after it are selected. */
+  /** If this pair is set, only the pairs that sort after this pair are selected. */
   readonly after: StoredPair | undefined;
-  /** The maximum number of items. The memory that a selection needs depends only on this. */
+  /** The maximum number of items. The memory that a selection needs depends only on this number. */
   readonly size: number;
 }
 
 export interface Selection {
   /** The items in the order of the response. */
   readonly items: readonly Handle[];
-  /** Other pairs follow, but `size` left them out. */
+  /** True if other pairs follow, but `size` left them out. */
   readonly more: boolean;
   /** The number of keys in the whole range, regardless of the filters. */
   readonly count: number;
@@ -102,7 +102,7 @@ export function* select(keyspace: Keyspace, range: Range, query: SelectionQuery)
     // The remaining keys would only be counted, and the index already has the count for the newest state.
     if (asOf === NEWEST && count >= candidates) break;
     if (counter.left > 0) continue;
-    // A write during the pause invalidates the iterator, so a new one starts after this key.
+    // A write during the pause invalidates the iterator, so a new iterator starts after this key.
     const resumeKey = `${item.key}\0`;
     yield;
     iterator = keyspace.iterate(resumeKey, exclusiveEnd(range), asOf === NEWEST);

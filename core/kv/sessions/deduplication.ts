@@ -1,7 +1,8 @@
 /**
  * Applies each write of a client at most once (Raft dissertation, section 6.3). After a failover, a client retries its
- * writes, so the log may contain one twice. The session and the sequence number identify the duplicate. It gets the
- * stored answer, or a refusal that says that its outcome is unknown. `Store` passes every write through this file.
+ * writes, so the log may contain a write twice. The session and the sequence number identify the duplicate. The
+ * duplicate gets the stored answer, or a refusal that says that the write's outcome is unknown. `Store` passes every
+ * write through this file.
  */
 import { checkAlarms } from '../alarms.js';
 import { memoryOfAnswerWith, packAnswer, unpackAnswer, type Answer } from './stored-answer.js';
@@ -17,7 +18,7 @@ import type { Steps } from '../work.js';
 
 type Outcome = WriteResult | Refused;
 
-/** Applies the write of the log entry `index`, in slices. Reads see its changes only after the last slice. */
+/** Applies the write of the log entry `index`, in slices. Reads see the write's changes only after the last slice. */
 export function* applyWrite(state: State, write: Write, index: number): Steps<Outcome> {
   const { session: sessionId, sequence, lowestAwaited, operation, user, sum = 0 } = write;
   const { sessions } = state;
@@ -39,7 +40,7 @@ export function* applyWrite(state: State, write: Write, index: number): Steps<Ou
     outcome = alarmRefusal ?? (yield* definition.execute(operation, state, entry));
     answer = outcome.kind === 'refused' ? outcome.code : packAnswer(definition.remember(outcome));
   } else outcome = sequenceCheck === 'answered' ? answerDuplicate(state, write) : sequenceCheck;
-  // This call lets open snapshots copy the session before it changes. One may have begun while `execute` paused.
+  // This call lets open snapshots copy the session before it changes. A snapshot may have begun while `execute` paused.
   sessions.getForUpdate(sessionId);
   sessions.recordActivity(session, index, lowestAwaited);
   if (answer !== null) sessions.storeAnswer(session, sequence, { sum, answer });
@@ -113,8 +114,8 @@ export function answerForbiddenWrite(state: State, write: Write, refused: Refuse
   const earlierOutcome = answerDuplicate(state, write);
   // No earlier attempt of this write has succeeded, so the refusal is correct.
   if (earlierOutcome.kind === 'refused') return refused;
-  // A user could forge the sequence number and checksum of a permitted write, so it does not get the stored answer.
-  // A proxy never reuses a sequence number, and a session without an owner was opened while authentication was off.
+  // A user could forge the sequence number and checksum of a permitted write, so a user does not get the stored answer.
+  // A proxy never reuses a sequence number, and a session without an owner was opened while authentication was disabled.
   return owner === undefined || owner === PROXY_OWNER ? earlierOutcome : unknownOutcome;
 }
 

@@ -1,7 +1,7 @@
 /**
- * An outline is the result of an operation without its key-value pairs. A node sends one for a retried write, because
- * sessions store no pairs, and instead of a very large response. The client or the proxy then reads the pairs with
- * separate ranges (core/api/omitted-pairs.ts).
+ * An outline is the result of an operation without its key-value pairs. A node sends an outline for a retried write,
+ * because sessions store no pairs. An outline also replaces a very large response. The client or the proxy then reads
+ * the pairs with separate ranges (core/api/omitted-pairs.ts).
  */
 import type { ResultSummary } from './stored-answer.js';
 import type { Operation, OperationResult, RangeResult } from '../types.js';
@@ -17,7 +17,8 @@ export function buildOutline<Given extends Operation>(
   { revision, counts = [], branches = [] }: ResultSummary,
 ): ResultOf<Given> | null {
   const seen = { deletes: 0, txns: 0, hasChanged: false, omitsPairs: false };
-  // As in etcd, the steps before the first change report the previous revision. They are corrected at the end.
+  // As in etcd, the steps before the first change report the previous revision. Their revisions are corrected at the
+  // end.
   const beforeFirstChange: { revision: number }[] = [];
   const buildStep = (step: Operation): OperationResult => {
     switch (step.kind) {

@@ -1,7 +1,7 @@
 /**
  * The sessions of the clients, as part of the replicated state. A session stores the answer to each write until the
- * client acknowledges it. `deduplication.ts` answers retries from here (Raft dissertation, section 6.3). The table also
- * limits the memory of these answers.
+ * client acknowledges that answer. `deduplication.ts` answers retries from here (Raft dissertation, section 6.3). The
+ * table also limits the memory of these answers.
  */
 import { upperBound } from '../../collections/binary-search.js';
 import { memoryOfAnswer, type StoredAnswer } from './stored-answer.js';
@@ -10,9 +10,12 @@ import type { SessionView } from '../types.js';
 /** The maximum number of outstanding (unacknowledged) answers per session. */
 export const OUTSTANDING_MAX = 4096;
 const MIB = 1024 * 1024;
-/** How much memory the answers of one session may take. This also limits its line in a snapshot. */
+/** How much memory the answers of one session may take. This also limits the session's line in a snapshot. */
 const SESSION_BYTES_MAX = 4 * MIB;
-/** Available even at the quota. It fits the answer to a transaction of 128 deletes, which frees space. */
+/**
+ * The memory that a session may use for answers even at the quota. It is enough for the answer to a transaction of 128
+ * deletes, which frees space.
+ */
 const GUARANTEED_BYTES = 2 * 1024;
 
 /** The memory budget of all sessions is this fraction of the store's quota, within these limits in bytes. */
@@ -24,9 +27,10 @@ const BUDGET_MAX = 32 * MIB;
 export const PROXY_OWNER = 'proxy';
 
 /**
- * While all sessions together stay below this budget, each may use `SESSION_BYTES_MAX`. Above it, each of n sessions
- * may grow to 1/n of the budget. Stored answers are never evicted, so the total can reach about ln(n) budgets. Proxy
- * sessions divide a second budget among themselves, so that a client with many sessions can't block the proxies.
+ * While all sessions together stay below this budget, each session may use `SESSION_BYTES_MAX`. Above the budget, each
+ * of n sessions may grow to 1/n of the budget. Stored answers are never evicted, so the total can reach about ln(n)
+ * budgets. Proxy sessions divide a second budget among themselves, so that a client with many sessions can't block the
+ * proxies.
  */
 function computeBudget(quota: number): number {
   return Math.max(BUDGET_MIN, Math.min(BUDGET_MAX, quota * BUDGET_FRACTION));
@@ -40,7 +44,7 @@ export interface MemoryUsage {
 
 export interface Session extends SessionView {
   lastActivity: number;
-  /** The client has received all answers below this sequence number. It only increases. */
+  /** The client has received all answers below this sequence number. The number only increases. */
   lowestAwaited: number;
   /** The stored answers by sequence number, none below `lowestAwaited`. */
   readonly answers: Map<number, StoredAnswer>;
@@ -77,7 +81,10 @@ export class SessionTable {
   readonly #sessions = new Map<number, Session>();
   /** Maps the id of a session to its `opened`, if the two differ. */
   readonly #openedById = new Map<number, number>();
-  /** The `opened` of each session, ascending, with some ended ones. Views share it: only append to it or replace it. */
+  /**
+   * The `opened` of each session, ascending, with some ended sessions. Views share this array, so only append to the
+   * array or replace it.
+   */
   #order: number[] = [];
   readonly #views = new Set<SessionsView>();
   #answerBytes = 0;
@@ -91,7 +98,9 @@ export class SessionTable {
     return session?.session === id ? session : undefined;
   }
 
-  /** Returns a session that the caller will change. Open views first copy it, if they have not read it yet. */
+  /**
+   * Returns a session that the caller will change. Each open view that has not read the session yet first makes a copy.
+   */
   getForUpdate(id: number): Session | undefined {
     const session = this.get(id);
     if (this.#views.size === 0 || session === undefined) return session;
@@ -106,7 +115,7 @@ export class SessionTable {
     return session;
   }
 
-  /** Adds a session. It must be the last one in the order. */
+  /** Adds a session. Its `opened` must be higher than that of all other sessions. */
   add({ session, opened, lastActivity, lowestAwaited, answers, owner }: SessionState): void {
     const added = {
       session,
@@ -188,7 +197,9 @@ export class SessionTable {
     return answers.size < OUTSTANDING_MAX && this.memory + bytes <= BUDGET_MIN;
   }
 
-  /** Returns whether the session may store another answer of `bytes`, after it has removed those below `lowest`. */
+  /**
+   * Returns whether the session may store another answer of `bytes`, after it has removed the answers below `lowest`.
+   */
   hasRoom(session: Session, lowest: number, bytes: number, usage: MemoryUsage): boolean {
     // A proxy's session always has room for a small answer below the quota. Otherwise one user could block all users of
     // that proxy. `OUTSTANDING_MAX` limits these answers to 8 MiB.
@@ -202,7 +213,7 @@ export class SessionTable {
     return outstanding.count < OUTSTANDING_MAX && outstanding.bytes <= bytesMax;
   }
 
-  /** Returns how much memory the answers of a session may take, if it adds one of `bytes`. */
+  /** Returns how much memory the answers of a session may take, if the session adds an answer of `bytes`. */
   #allowance({ owner }: Session, bytes: number, { memory, quota }: MemoryUsage): number {
     const budget = computeBudget(quota);
     if (this.memory + bytes <= budget) return SESSION_BYTES_MAX;

@@ -1,6 +1,6 @@
 /**
  * The answer that a session stores for a write, so that a retry gets the same result (`deduplication.ts`). Answers are
- * in the memory and in the snapshots of every node. So they have only a few numbers, and never keys or values.
+ * in the memory and in the snapshots of every node. So answers have only a few numbers, and never keys or values.
  */
 import type { Int64 } from '../../protobuf/index.js';
 import type { RefusalCode } from '../types.js';
@@ -23,7 +23,7 @@ export interface ResultSummary {
 export type Answer = RefusalCode | number | ResultSummary;
 
 export interface StoredAnswer {
-  /** The checksum of the request. A retry gets the answer only if its checksum is the same. */
+  /** The checksum of the request. A retry gets the answer only if the retry has the same checksum. */
   readonly sum: number;
   readonly answer: Answer;
 }

@@ -1,5 +1,5 @@
 /**
- * Writes and reads the lines about users, roles and logins. They are one section of a snapshot or a backup
+ * Writes and reads the lines about users, roles and logins. These lines are one section of a snapshot or a backup
  * (`state-lines.ts`). They contain password hashes and token digests, but no password and no token.
  */
 import { Auth, type AuthContents, type User } from '../auth/auth.js';
@@ -61,7 +61,7 @@ function* splitIntoLines<Each extends RoleOrPermission>(
   for (let part = 0; part < parts; part++) yield list.slice(part * size, (part + 1) * size);
 }
 
-/** Yields all lines of the section. There are none if users and roles were never changed. */
+/** Yields all lines of the section. There are no lines if users and roles were never changed. */
 export function* authLines({ tables, logins }: AuthContents): Iterable<string> {
   const { enabled, revision, users, roles } = tables;
   if (revision === INITIAL_REVISION) return;
@@ -102,7 +102,7 @@ export function decodeAuthLine(json: JsonObject): AuthLine | null {
     return { kind: 'auth', enabled: readFlag(settings, 'enabled'), revision };
   }
   if (user !== undefined) {
-    // `readString` checks a field of an object, so each name is wrapped in one.
+    // `readString` checks a field of an object, so each name is wrapped in an object.
     const roles = readList(json, 'roles').map((name) => readString({ name }, 'name'));
     const passwordRevision = readOptionalCount(json, 'since', 0);
     const verifier = readString(json, 'verifier');
@@ -131,7 +131,7 @@ export class AuthReader {
   readonly #roles = new Map<string, Permission[]>();
   readonly #logins: Login[] = [];
 
-  /** Throws `Malformed` if the settings are not the first line, or a login is not newer than the one before. */
+  /** Throws `Malformed` if the settings are not the first line, or a login is not newer than the previous login. */
   add(line: AuthLine): void {
     if ((this.lineCount === 0) !== (line.kind === 'auth')) throw new Malformed('is out of order');
     this.lineCount += 1;

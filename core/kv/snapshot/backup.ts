@@ -1,7 +1,7 @@
 /**
- * The contents of a backup, for the commands that save and restore one. A backup has the lines of a snapshot
- * (`state-lines.ts`), but only the current keys, the leases and the users. This file writes its first line, the head.
- * It also checks a backup, and converts it into the first state of a new cluster.
+ * The contents of a backup, for the commands that save and restore a backup. A backup has the lines of a snapshot
+ * (`state-lines.ts`), but only the current keys, the leases and the users. This file writes a backup's first line, the
+ * head. This file also checks a backup, and converts the backup into the first state of a new cluster.
  */
 import { Auth } from '../auth/auth.js';
 import { authLineCount, authLines, AuthReader, type AuthLine } from './auth-lines.js';
@@ -29,7 +29,10 @@ export interface BackupTables {
 
 const NO_TABLES: BackupTables = { leases: new Map(), auth: new Auth() };
 
-/** Returns the head of a backup. A backup of a running cluster has no counts yet, so it passes only `keys` = null. */
+/**
+ * Returns the head of a backup. A backup of a running cluster has no counts yet, so its caller passes only `keys` =
+ * null.
+ */
 export function backupHead(revision: number, keys: number | null, tables = NO_TABLES): string {
   return encodeHead(createHead(revision, keys, tables));
 }
@@ -45,7 +48,9 @@ export function restoredHead(
   return encodeHead({ ...createHead(revision, keys, tables), epochs, highestMember });
 }
 
-/** Returns the head for a new cluster that continues at the revision of a stopped one, with its history. */
+/**
+ * Returns the head for a new cluster that continues at the revision of a stopped cluster, with that cluster's history.
+ */
 export function movedHead(
   { revision, compacted, keys }: Pick<StateHead, 'revision' | 'compacted' | 'keys'>,
   tables: BackupTables,
@@ -70,7 +75,7 @@ function createHead(revision: number, keys: number | null, tables: BackupTables)
 /** The log index before the first entry of a new cluster. All leases of a backup count as granted there. */
 const GRANT_INDEX = 1;
 
-/** Returns the lines of the leases and the users, which follow those of the keys. */
+/** Returns the lines of the leases and the users, which follow the lines of the keys. */
 export function tableLines({ leases, auth }: BackupTables): string[] {
   const lines = [...leases]
     .sort(([a], [b]) => (a < b ? -1 : 1))
@@ -83,7 +88,7 @@ export interface RestorePlan extends BackupTables {
   /** The first line of the new state. */
   readonly line: string;
   readonly keys: number;
-  /** The highest node id of the old cluster. It is 0 unless the file is a node's snapshot. */
+  /** The highest node id of the old cluster. The id is 0 unless the file is a node's snapshot. */
   readonly highestMember: number;
   readonly revision: number;
   /** An upper bound for the memory of the new state, in bytes, as the quota counts it. */
@@ -95,9 +100,9 @@ export interface RestorePlan extends BackupTables {
 /**
  * Checks the lines of a backup or of a snapshot, without storing them, and computes the head of the new state.
  *
- * The new cluster gets the current keys. Older versions, sessions and members of the old cluster are left out. Its
- * users and roles are kept. Its leases are kept, with their full time to live. A key whose lease is missing is left
- * out, because that lease ended during the backup.
+ * The new cluster gets the current keys. Older versions, sessions and members of the old cluster are left out. Users
+ * and roles are kept. Leases are kept, with their full time to live. A key whose lease is missing is left out, because
+ * that lease ended during the backup.
  */
 export class BackupCheck {
   #lineCount = 0;
@@ -138,7 +143,7 @@ export class BackupCheck {
       const problem = `has revision ${revision}; a cluster can't continue from one above ${RESTORED_REVISION_MAX}`;
       throw new SnapshotMalformed(1, problem);
     }
-    // The head of a running cluster's backup has 0 leases, because it was written before the leases were read.
+    // The head of a running cluster's backup has 0 leases, because the head was written before the leases were read.
     if (head.leases !== 0 && head.leases !== this.#leases.size) {
       const problem = `is missing: the first line announces ${head.leases} leases, not ${this.#leases.size}`;
       throw new SnapshotMalformed(this.#lineCount + 1, problem);
@@ -191,7 +196,9 @@ export class BackupCheck {
 export const isAuthLine = (line: StateLine): line is AuthLine =>
   line.kind === 'auth' || line.kind === 'user' || line.kind === 'role' || line.kind === 'login';
 
-/** Returns the line of a key for the new cluster, or null to omit the line. `BackupCheck` must have accepted it. */
+/**
+ * Returns the line of a key for the new cluster, or null to omit the line. `BackupCheck` must have accepted the line.
+ */
 export function restoredLine(text: string, { leases }: Pick<RestorePlan, 'leases'>): string | null {
   const line = parseStateLine(text);
   if (line.kind !== 'key') return null;

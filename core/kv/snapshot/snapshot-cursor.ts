@@ -31,7 +31,7 @@ import type { State } from '../state.js';
 /** Many keys produce no line. To stay short, a slice visits at most this many keys per requested line. */
 const VISITED_KEYS_PER_LINE = 8;
 
-/** The lines of one slice. It is full at `linesMax` lines, or after the line that reaches `charsMax` characters. */
+/** The lines of one slice. A slice is full at `linesMax` lines, or after the line that reaches `charsMax` characters. */
 interface Slice {
   readonly lines: string[];
   readonly linesMax: number;
@@ -73,7 +73,10 @@ export class SnapshotCursor {
   readonly #tableLines: Iterator<string>;
   readonly #onClose: (cursor: SnapshotCursor) => void;
   #section: Section = 'head';
-  /** The next slice resumes at this key. `#resumeRevision` is its last written version, or 0 if there is none. */
+  /**
+   * The next slice resumes at this key. `#resumeRevision` is the revision of that key's last written version, or 0 if
+   * there is none.
+   */
   #resumeKey: ByteString = '';
   #resumeRevision = 0;
   #lineCount = 0;
@@ -108,9 +111,9 @@ export class SnapshotCursor {
   }
 
   /**
-   * Returns the next lines, or null at the end. The result may be empty before the end. It has at most `linesMax`
-   * lines, and ends with the line that makes its length reach `charsMax` characters. Throws `SnapshotMalformed` instead
-   * of returning a line that cannot be read.
+   * Returns the next lines, or null at the end. The result may be empty before the end. The result has at most
+   * `linesMax` lines, and ends with the line that makes the total length reach `charsMax` characters. Throws
+   * `SnapshotMalformed` instead of returning a line that cannot be read.
    */
   next(linesMax: number, charsMax = Infinity): string[] | null {
     const slice: Slice = { lines: [], linesMax, charsMax, chars: 0 };
@@ -166,7 +169,9 @@ export class SnapshotCursor {
     return false;
   }
 
-  /** Adds a line and checks that it parses. Lines of keys skip this for speed: their data was checked as commands. */
+  /**
+   * Adds a line and checks that it parses. Lines of keys skip this check for speed: their data was checked as commands.
+   */
   #addChecked(slice: Slice, line: string): void {
     addLine(slice, line);
     try {
@@ -215,12 +220,15 @@ export class SnapshotCursor {
     if (this.#resumeRevision > 0) return item.findVersion(this.#resumeRevision) + 1;
     const base = item.findVersion(this.#head.compacted);
     if (base < 0) return 0; // The key was created after the compaction.
-    // Skip a deletion before the compacted revision. Keep one at that revision, because a watch may start there.
+    // Skip a deletion before the compacted revision. Keep a deletion at that revision, because a watch may start there.
     const version = item.versionAt(base);
     return isTombstone(version) && version.modRevision < this.#head.compacted ? base + 1 : base;
   }
 
-  /** Returns the order of a change within its revision. Only watches need it, so it is 0 for compacted changes. */
+  /**
+   * Returns the order of a change within its revision. Only watches need this order, so the result is 0 for compacted
+   * changes.
+   */
   #subRevision(
     item: Item,
     { modRevision }: Pair,

@@ -1,7 +1,7 @@
 /**
  * Rebuilds the state from the lines of a snapshot (`state-lines.ts`), when a node starts or receives a snapshot from
- * the leader. It verifies their order and their counts, so that a node never runs with an inconsistent state.
- * `Store.restored` takes the result.
+ * the leader. The restorer verifies the order and the counts of the lines, so that a node never runs with an
+ * inconsistent state. `Store.restored` takes the result.
  */
 import { AuthReader } from './auth-lines.js';
 import { isTombstone, Items } from '../data/item.js';
@@ -35,7 +35,7 @@ export class SnapshotMalformed extends Error {
  * because the caller must first find out whether the file is complete.
  */
 export class SnapshotRestorer {
-  /** A node that starts looks for members and users in its log, before it has applied them. */
+  /** A node that starts looks for members and users in its log, before the node has applied the log. */
   readonly isReadEarly = (text: string): boolean => /^"(?:member|auth)":/.test(text);
   /** Counts the work of the restoration, and later the work on the restored state. */
   readonly counter: WorkCounter;
@@ -81,7 +81,7 @@ export class SnapshotRestorer {
     }
   }
 
-  /** Builds a part of the indexes. Returns true when they are complete, or if the lines are invalid. */
+  /** Builds a part of the indexes. Returns true when the indexes are complete, or if the lines are invalid. */
   finish(): boolean {
     if (this.#problem !== null || this.#restored !== null) return true;
     this.#buildSteps ??= this.#builder.build(this.counter);
@@ -107,7 +107,7 @@ export class SnapshotRestorer {
   }
 }
 
-/** Collects the state line by line. Throws `Malformed` at a line that does not fit the earlier ones. */
+/** Collects the state line by line. Throws `Malformed` at a line that does not fit the earlier lines. */
 class StateBuilder {
   /** The first line, which has the revision and the size of each section. */
   head: StateHead | null = null;
@@ -277,7 +277,7 @@ function messageOrRethrow(error: unknown): string {
   throw error;
 }
 
-/** The sub-revision orders the changes within one revision. The store has 32 bits for it. */
+/** The sub-revision orders the changes within one revision. The store has 32 bits for a sub-revision. */
 function checkSubRevision(sub: number): number {
   if (sub < 2 ** 32) return sub;
   throw new Malformed('has a "sub" above 2^32 - 1');

@@ -2,7 +2,7 @@
  * Writes and parses single lines of a snapshot, for `SnapshotCursor`, `SnapshotRestorer` and backups. docs/files.md has
  * examples.
  *
- * Each line is a JSON object. The first one, the head, has the revision and the size of the sections. The current keys
+ * Each line is a JSON object. The first line, the head, has the revision and the size of the sections. The current keys
  * follow, then the older versions, their times, the sessions, the leases, the users and the members. Equal states have
  * equal lines, so nodes can compare their snapshots by checksum.
  */
@@ -39,7 +39,10 @@ import { timeField } from '../text/time.js';
 export interface StateHead {
   readonly revision: number;
   readonly compacted: number;
-  /** The lowest revision that a client may compact. The text omits it if it is `nextCompactAfter(compacted)`. */
+  /**
+   * The lowest revision that a client may compact. The text omits this field if its value is
+   * `nextCompactAfter(compacted)`.
+   */
   readonly nextCompact?: number | undefined;
   /** The number of keys. It is null in a backup, whose head is written before the keys are counted. */
   readonly keys: number | null;
@@ -103,7 +106,7 @@ export function keyLine(pair: Pair): string {
   return encodeCurrentKey(pair, 0);
 }
 
-/** `sub`, the sub-revision, orders the changes within one revision. The line omits it if it is 0. */
+/** `sub`, the sub-revision, orders the changes within one revision. The line omits `sub` if the value is 0. */
 export function encodeCurrentKey(pair: Pair, sub: number): string {
   return `{${encodePair(pair)}${encodeSub(sub)}}`;
 }

@@ -1,6 +1,6 @@
 /**
  * Formats keys and values for people: for `relevo inspect`, for error messages, and for the audit log. Clients choose
- * these bytes, so they are escaped, and usually truncated.
+ * these bytes, so the bytes are escaped, and usually truncated.
  */
 import { toBase64 } from './base64.js';
 import { toText, toBytes } from './conversions.js';
@@ -43,7 +43,10 @@ export function describeKeys({ key, end }: KeyRange): string {
     : `the keys from ${readableKey(key)} to before ${readableKey(end)}`;
 }
 
-/** Describes a range for the audit log. Anyone can cause refusals, so their keys are cut shorter, to keep the log small. */
+/**
+ * Describes a range for the audit log. Anyone can cause refusals, so the keys of refused requests are cut shorter, to
+ * keep the log small.
+ */
 export function describeForAudit({ key, end }: KeyRange, refused: Refused | null): string {
   const quote = refused === null ? quoteAuditedKey : quoteKey;
   if (end === null) return quote(key);

@@ -1,8 +1,8 @@
 /**
  * A fast parser for the two most frequent texts: a put in the log, and a pair in a snapshot. It is several times as
- * fast as JSON.parse. It accepts only plain texts: the fields have our order, the key is ASCII without escapes, and the
- * value is such ASCII or base64. Any other text goes to the general parser (`json-readers.ts`), which gives the same
- * results.
+ * fast as JSON.parse. This parser accepts only plain texts: the fields have our order, the key is ASCII without
+ * escapes, and the value is such ASCII or base64. Any other text goes to the general parser (`json-readers.ts`), which
+ * gives the same results.
  */
 import { fromBase64 } from './base64.js';
 import type { ByteString } from '../types.js';

@@ -126,7 +126,7 @@ export const flag = (name: string): FieldCodec<boolean> => ({
   read: (json) => readFlag(json, name),
 });
 
-/** Creates the codec for a property that is true or absent. `record` calls `write` only if it is present. */
+/** Creates the codec for a property that is true or absent. `record` calls `write` only if the property is present. */
 export const optionalFlag = (name: string): FieldCodec<true | undefined> => ({
   write: () => `"${name}":true`,
   read: (json) => readFlag(json, name) || undefined,

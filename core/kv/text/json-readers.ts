@@ -8,7 +8,7 @@ import { fromBase64 } from './base64.js';
 import { fromText, isAscii } from './conversions.js';
 import type { ByteString } from '../types.js';
 
-/** The message has no subject, such as "is not JSON". The caller adds one, such as "the command". */
+/** The message has no subject, such as "is not JSON". The caller adds a subject, such as "the command". */
 export class Malformed extends Error {
   override readonly name = 'Malformed';
 }

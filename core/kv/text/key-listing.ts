@@ -1,6 +1,6 @@
 /**
- * Produces the text of keys.txt, the file in which people can read a node's data with `cat`. It has the line `#
- * revision 42`, and then `key = value` for each key, in the order of their bytes. It depends only on the keys,
+ * Produces the text of keys.txt, the file in which people can read a node's data with `cat`. The file has the line `#
+ * revision 42`, and then `key = value` for each key, in the order of their bytes. The text depends only on the keys,
  * values and leases of that revision, so it is the same on all nodes.
  */
 import type { RangeCursor } from '../ranges/range-cursor.js';
@@ -21,7 +21,7 @@ const ALL_KEYS = {
   countOnly: false,
 } as const;
 
-/** Reads one revision in slices, while writes and compactions continue. Close it when you stop early. */
+/** Reads one revision in slices, while writes and compactions continue. Close the listing when you stop early. */
 export class KeyListing {
   readonly revision: number;
   readonly #cursor: RangeCursor;
@@ -46,14 +46,14 @@ export class KeyListing {
     return this.#keyCount;
   }
 
-  /** Whether the listing was closed before its end. The node does that if it is short of memory. */
+  /** Whether the listing was closed before its end. The node closes a listing when the node is short of memory. */
   get isAborted(): boolean {
     return !this.#cursor.isOpen && !this.#hasEnded;
   }
 
   /**
-   * Returns the next lines as UTF-8, or null at the end. They may be empty, and are valid until the next call. Throws if
-   * the listing `isAborted`.
+   * Returns the next lines as UTF-8, or null at the end. The result may be empty, and is valid until the next call.
+   * Throws if the listing `isAborted`.
    */
   next(keysMax = KEYS_PER_SLICE): Uint8Array | null {
     if (this.#hasEnded) return null;

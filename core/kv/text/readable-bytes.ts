@@ -23,8 +23,8 @@ for (const [byte, letter] of Object.entries({ '\\': '\\', '\n': 'n', '\r': 'r', 
 
 /**
  * Characters beyond ASCII that control a terminal, break a line, change the direction of text, or are invisible. The
- * two joiners (U+200C, U+200D) are not among them, because Persian, Indic scripts and emoji need them. This is a fixed
- * list and not a Unicode category, so that all versions of Node write the same bytes.
+ * two joiners (U+200C, U+200D) are not in this list, because Persian, Indic scripts and emoji need the joiners. This is
+ * a fixed list and not a Unicode category, so that all versions of Node write the same bytes.
  */
 function needsEscape(code: number): boolean {
   // C1 controls, the soft hyphen, and the Arabic letter mark.
@@ -47,7 +47,9 @@ const ESCAPED_LENGTHS = Uint8Array.from({ length: 256 }, (_, byte) => {
   return 1;
 });
 
-/** A buffer of escaped UTF-8 text. It works on bytes, because creating a string for each escape would be slow. */
+/**
+ * A buffer of escaped UTF-8 text. The buffer works on bytes, because creating a string for each escape would be slow.
+ */
 export class ReadableBytes {
   #bytes = new Uint8Array(256);
   #view = new DataView(this.#bytes.buffer);
@@ -68,8 +70,8 @@ export class ReadableBytes {
   }
 
   /**
-   * An `=` after a space is escaped, so that the first ` = ` of a line always ends the key. So is a `#` at the start,
-   * which would begin a comment.
+   * An `=` after a space is escaped, so that the first ` = ` of a line always ends the key. A `#` at the start is
+   * escaped too, because it would begin a comment.
    */
   addKey(key: Uint8Array): void {
     if (key[0] === NUMBER_SIGN || key.includes(SPACE) || !this.#tryAddByTable(key))
@@ -88,7 +90,7 @@ export class ReadableBytes {
     return taken;
   }
 
-  /** A fast path for ASCII and binary data. For non-ASCII text, it adds nothing and returns false. */
+  /** A fast path for ASCII and binary data. For non-ASCII text, this method adds nothing and returns false. */
   #tryAddByTable(source: Uint8Array): boolean {
     this.#reserve(source.length * ESCAPE_BYTES_MAX);
     const [view, escaped, lengths] = [this.#view, ESCAPED, ESCAPED_LENGTHS];
@@ -97,7 +99,7 @@ export class ReadableBytes {
     for (let at = 0, end = source.length; at < end; at++) {
       const byte = source[at] as number;
       allBits |= byte;
-      // This always copies four bytes. The next copy overwrites the unused ones.
+      // This always copies four bytes. The next copy overwrites the unused bytes.
       view.setInt32(length, escaped.getInt32(byte * ESCAPE_BYTES_MAX, true), true);
       length += lengths[byte] as number;
     }
@@ -111,7 +113,7 @@ export class ReadableBytes {
     const bytes = this.#bytes;
     const last = source.length - 1;
     let length = this.#length;
-    // Whether the source is valid UTF-8. It is null until the first byte beyond ASCII.
+    // Whether the source is valid UTF-8. The value is null until the first byte beyond ASCII.
     let isText: boolean | null = null;
     /** The bytes before this position belong to a character that is escaped. */
     let escapeUntil = 0;

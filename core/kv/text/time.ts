@@ -1,7 +1,8 @@
 /**
  * Times in the log and in snapshots, such as `"time":"2026-11-26T19:19:48.265Z"`. In memory they are milliseconds since
- * 1970. Pure code may not use `Date`, so the calendar is computed here. The last time is cached, because the writes of one
- * batch have the same. So is its minute, which the next batch has too.
+ * 1970. Pure code may not use `Date`, so the calendar is computed here. The last time is cached, because the writes of
+ *       one batch have the same time. The last minute is cached too, because the next batch usually has the same
+ *       minute.
  */
 import type { FieldCodec } from './json-fields.js';
 import { Malformed, readString } from './json-readers.js';

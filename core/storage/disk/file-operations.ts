@@ -1,12 +1,12 @@
 /**
  * The sequences of disk operations that write a file so that it survives a crash. The log, the snapshots, the vote and
- * recovery all use them. The functions only return the operations, and the caller submits them in order.
+ * recovery all use these sequences. The functions only return the operations, and the caller submits them in order.
  */
 import type { StorageRules } from '../rules.js';
 import type { DiskOperation } from '../types.js';
 import { UNFINISHED } from '../paths.js';
 
-/** A new, renamed or removed name is durable only after this. */
+/** Syncs a directory. A new, renamed or removed file name is durable only after this sync. */
 export const syncDirectory = (path: string, rules: StorageRules): DiskOperation[] =>
   rules.syncsDirectory() ? [{ op: 'sync-directory', path }] : [];
 
@@ -20,7 +20,9 @@ export const newFile = (path: string, data: Uint8Array): DiskOperation[] => [
 export const writePart = (path: string, offset: number, data: Uint8Array): DiskOperation =>
   offset === 0 ? { op: 'write-file', path, data } : { op: 'append', path, size: offset, data };
 
-/** The interval between syncs. One large sync at the end would delay the syncs of the log on the same disk. */
+/**
+ * The number of bytes between two syncs. One large sync at the end would delay the syncs of the log on the same disk.
+ */
 const SYNC_BYTES = 8 * 1024 * 1024;
 
 /** Syncs a large file from time to time. The bytes [start, end) were just written. */

@@ -33,7 +33,7 @@ const STEP: Purpose = Object.freeze({ for: 'step' });
 export class DiskRequests {
   /** The purpose of each incomplete request by its id, the oldest first. */
   readonly waiting = new Map<number, Purpose>();
-  /** `Storage` sets this after a failure of the disk. Then nothing more is submitted. */
+  /** True after a failure of the disk; `Storage` sets this flag. Then nothing more is submitted. */
   stopped = false;
   #nextId = 1;
 
@@ -46,7 +46,7 @@ export class DiskRequests {
     this.disk.submit({ id, lane, ...operation });
   }
 
-  /** Submits several operations. A lane executes them in order, so only the last one needs the purpose. */
+  /** Submits several operations. A lane executes them in order, so only the last operation needs the purpose. */
   submitAll(lane: DiskLane, operations: readonly DiskOperation[], purpose = STEP): void {
     const last = operations.length - 1;
     operations.forEach((operation, at) =>

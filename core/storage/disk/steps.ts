@@ -1,14 +1,14 @@
 /**
  * Sequential disk access for pure code. Recovery, initialisation and inspection are generators: they yield one disk
- * operation at a time, and their caller sends back its result. So they read like blocking code, and still run on the
- * simulated disk.
+ * operation at a time, and their caller sends back the operation's result. So the generators read like blocking code,
+ * and still run on the simulated disk.
  */
 import type { DiskOperation, DiskResult, Refusal } from '../types.js';
 import { concatenate } from '../../collections/concatenate.js';
 
 export type Steps<Result> = Generator<DiskOperation, Result, DiskResult>;
 
-/** Ends recovery or initialisation. `recover` catches it and returns the refusal. */
+/** Ends recovery or initialisation. `recover` catches this error and returns the refusal. */
 export class Refused extends Error {
   constructor(readonly refusal: Refusal) {
     super(refusal.message);
@@ -25,7 +25,10 @@ export const damageError = (what: string): Refused =>
 
 /** How much of a file is read at once, in bytes. */
 const READ_BYTES = 1024 * 1024;
-/** The size of a read if the whole file is needed. A segment of the log fits, so it need not be joined from parts. */
+/**
+ * The size of a read if the whole file is needed. A segment of the log fits, so a segment need not be joined from
+ * parts.
+ */
 const READ_FILE_BYTES = 32 * 1024 * 1024;
 
 /** Executes one operation. Throws `Refused` if the disk fails. */

@@ -5,7 +5,7 @@
  * `{"index":12,"term":2,"put":{"key":"a","value":"b"},"crc":"0a1b2c3d"}`
  *
  * `formatLines` writes the text, and `writeChecksums` adds the checksums. Each checksum also covers the checksum of the previous
- * entry, so it is called the chain value. The chain reveals a missing, repeated or misplaced line.
+ * entry, so the checksum is called the chain value. The chain reveals a missing, repeated or misplaced line.
  */
 import { copies } from '../../protobuf/index.js';
 import {
@@ -122,8 +122,8 @@ export function parseMembership(text: string): Membership | null {
 }
 
 /**
- * Formats the lines of the entries [from, to), in blocks. They have zeros in place of the checksums, which
- * need the encoded bytes.
+ * Formats the lines of the entries [from, to), in blocks. The lines have zeros in place of the checksums, because a
+ * checksum is computed from the encoded bytes.
  */
 export function formatLines(entries: readonly Entry[], from: number, to: number): string[] {
   const blocks: string[] = [];
@@ -165,7 +165,7 @@ export function writeChecksums(
 
 const previousDigits = new Uint8Array(CHECKSUM_DIGITS);
 
-/** Returns the checksum of a line. Its bytes before the checksum are [start, tail). */
+/** Returns the checksum of a line. The line's bytes before the checksum are [start, tailStart). */
 export function computeChain(
   previousChain: number,
   bytes: Uint8Array,
@@ -218,7 +218,10 @@ export function decodeLines(previousChain: string, bytes: Uint8Array): StoredEnt
   return entries;
 }
 
-/** Returns a cursor for the next lines from the offset `from` on. `line` is the number of the first, for the error. */
+/**
+ * Returns a cursor for the next lines from the offset `from` on. `line` is the number of the first of these lines, for
+ * the error message.
+ */
 function decodeBlock(lines: Uint8Array, from: number, chain: number, line: number): LineCursor {
   const bytes = lines.subarray(from, endOfBlock(lines, from, TEXT_BLOCK_BYTES));
   const text = decodeUtf8(bytes);
@@ -264,7 +267,7 @@ export function readEntry(cursor: LineCursor): Entry | string {
   return entry;
 }
 
-/** Parses `{"index":12,"term":2,<body>` in text [start, end). A string result says why it is invalid. */
+/** Parses `{"index":12,"term":2,<body>` in text [start, end). A string result says why the line is invalid. */
 function parseEntry(text: string, start: number, end: number): Entry | string {
   if (!text.startsWith(INDEX_KEY, start)) return 'it does not begin with {"index":';
   const indexAt = start + INDEX_KEY.length;

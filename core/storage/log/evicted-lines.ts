@@ -1,7 +1,7 @@
 /**
  * Reads lines that were evicted from memory back from their segment (file). The log may be half as large as the store, so
- * `LogCache` keeps only its end. The older part is needed after a restart, and for a follower that is far behind.
- * These reads are synchronous: they are rare and short, and asynchronous ones would add a state to replication.
+ * `LogCache` keeps only the end of the log. The older part is needed after a restart, and for a follower that is far
+ * behind. These reads are synchronous: they are rare and short, and asynchronous reads would add a state to replication.
  */
 import { copies } from '../../protobuf/index.js';
 import type { Piece, Segment } from './log-state.js';
@@ -32,7 +32,7 @@ export function readPiece(
   let endLine = firstLine + 1;
   const endLineMax = Math.min(offsets.length, last + 1 - segment.first);
   while (endLine < endLineMax && startOf(endLine + 1) - startOf(firstLine) <= bytesMax) endLine++;
-  // Each checksum also covers the previous one, so the read begins one entry earlier.
+  // Each checksum also covers the previous checksum, so the read begins one entry earlier.
   const offset = startOf(Math.max(0, firstLine - 1));
   const path = segmentPath(segment.first);
   const fileBytes = disk.readNow(path, offset, startOf(endLine) - offset);
@@ -59,7 +59,10 @@ export function readPiece(
   return { first, bytes, starts };
 }
 
-/** Reads the bytes of evicted pieces. It caches the last two: one is being applied while `LogCache` releases the one before. */
+/**
+ * Reads the bytes of evicted pieces. The last two pieces are cached: one piece is being applied while `LogCache`
+ * releases the previous piece.
+ */
 export class PieceReader {
   readonly #disk: LineReader;
   #cached: Piece[] = [];
@@ -79,7 +82,7 @@ export class PieceReader {
   }
 }
 
-/** Lines that recovery has read. They can be evicted, because the log may be larger than the free memory. */
+/** Lines that recovery has read. These lines can be evicted, because the log may be larger than the free memory. */
 export class RecoveredPiece implements Piece {
   readonly starts = [0];
   readonly #segment: Segment;
@@ -101,7 +104,7 @@ export class RecoveredPiece implements Piece {
     return source instanceof PieceReader ? source.bytesOf(this.#segment, this) : source;
   }
 
-  /** Copies the next line into the reserved bytes. Returns its number in this piece. */
+  /** Copies the next line into the reserved bytes. Returns the line's number in this piece. */
   addLine(line: Uint8Array): number {
     const lineNumber = this.starts.length - 1;
     const start = this.starts[lineNumber] as number;

@@ -51,12 +51,15 @@ export class LogCache {
   #arena = new Uint8Array(0);
   /** The bytes of the arena before this offset are in use, and never change. */
   #arenaOffset = 0;
-  /** The last result of `sourceOf`. The entries of a term share it. */
+  /** The last result of `sourceOf`. The entries of a term share this source. */
   #lastSource: EntrySource | null = null;
   readonly #evictedLines: EvictedLines;
   /** The pieces that were last read from `#evictedLines`, the newest first. */
   #recentlyRead: Piece[] = [];
-  /** Their limit, which is half of that for the newest lines. A message to a follower needs each piece twice. */
+  /**
+   * The size limit for `#recentlyRead`: half of the limit for the newest lines, but at least `READ_BYTES_MIN`. A
+   * message to a follower needs each piece twice.
+   */
   #readBytesMax = READ_BYTES_MIN;
   #bytesInMemory: number;
 
@@ -68,7 +71,10 @@ export class LogCache {
     this.last = this.#findLastPosition();
   }
 
-  /** Throws if the indexes do not continue the log, and `LeaderLacksEntries` if received lines do not continue its chain. */
+  /**
+   * Throws if the indexes do not continue the log, and `LeaderLacksEntries` if received lines do not continue the log's
+   * chain.
+   */
   append(entries: readonly Entry[]): void {
     for (let at = 0; at < entries.length;) {
       const received = StoredEntry.pieceOf(entries[at]);
@@ -114,7 +120,8 @@ export class LogCache {
   }
 
   /**
-   * Encodes the text into the arena. A long text gets its own buffer, and so does one whose UTF-8 overflows the arena.
+   * Encodes the text into the arena. A long text gets its own buffer, and so does a text whose UTF-8 overflows the
+   * arena.
    */
   #encodeText(blocks: readonly string[]): { bytes: Uint8Array; start: number; end: number } {
     const text = blocks[0] ?? '';
@@ -195,7 +202,7 @@ export class LogCache {
     this.#bytesInMemory = 0;
   }
 
-  /** The size of the lines after `evicted`. After a start, it includes those that are still only on the disk. */
+  /** The size of the lines after `evicted`. After a start, the size includes lines that are still only on the disk. */
   get bytes(): number {
     return this.#bytesInMemory;
   }
@@ -222,7 +229,10 @@ export class LogCache {
     this.#recentlyRead = [];
   }
 
-  /** Counts back from `last` while the lines fit into `bytesMax`. Returns the index before them, and the unused bytes. */
+  /**
+   * Counts back from `last` while the lines fit into `bytesMax`. Returns the index before these lines, and the unused
+   * bytes.
+   */
   measureTail(last: number, bytesMax: number): [index: number, bytesLeft: number] {
     let index = last;
     let bytesLeft = bytesMax;
@@ -236,7 +246,7 @@ export class LogCache {
     return [index, bytesLeft];
   }
 
-  /** Returns a source that decodes this command from its line. It keeps no line in memory. */
+  /** Returns a source that decodes this command from its line. The source keeps no line in memory. */
   sourceOf({ term }: Entry): EntrySource {
     if (this.#lastSource?.term !== term) {
       this.#lastSource = {
@@ -293,9 +303,9 @@ export class LogCache {
   }
 
   /**
-   * Computes the file offsets of the lines from `first` on, if they are written at `offset`, and adds them to `offsets`.
-   * It stops after `last`, or before the first line that would start at or after `limit`. Returns the last index that
-   * fits, or first - 1 if there is none.
+   * Computes the file offsets of the lines from `first` on, if they are written at `offset`, and adds the offsets to
+   * `offsets`. Stops after `last`, or before the first line that would start at or after `limit`. Returns the last
+   * index that fits, or first - 1 if no line fits.
    */
   layOut(first: number, last: number, offset: number, limit: number, offsets: number[]): number {
     let lineOffset = offset;

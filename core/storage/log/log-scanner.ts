@@ -3,7 +3,7 @@
  * entries and the first invalid line.
  *
  * A segment has a header line, entries, and notes: lines that record up to which entry the log was synced. An invalid
- * line in the synced part is corruption. After that part it is a torn write, which recovery may remove.
+ * line in the synced part is corruption. An invalid line after that part is a torn write, which recovery may remove.
  */
 import type { Entry, RecoveredEntry } from '../../raft/index.js';
 import type { ChainPosition, Segment } from './log-state.js';
@@ -25,7 +25,7 @@ import { checkFormat } from '../other-format.js';
 import { createLazyEntry, StoredEntry, withLazyText } from './stored-entry.js';
 
 export interface SegmentFile {
-  /** The index of its first entry, from the file name. */
+  /** The index of the file's first entry, from the file name. */
   readonly first: number;
   readonly bytes: Uint8Array;
 }
@@ -42,7 +42,7 @@ export interface BadLine {
   /** The index of the entry that should be here, or that should come next. */
   readonly expected: number;
   readonly why: string;
-  /** True if a crash cannot cause this fault, so it is corruption even if no note confirms the entry. */
+  /** True if a crash cannot cause this fault, so the fault is corruption even if no note confirms the entry. */
   readonly isCorrupt: boolean;
   /** True if a crash interrupted a truncation from this entry on (log/cut.json). */
   readonly isCut: boolean;
@@ -53,7 +53,7 @@ export class Scan {
   /** The valid entries are those after `base`, up to `last`. */
   base = BEGINNING;
   last = BEGINNING;
-  /** The valid segments. The last one ends before the invalid line. */
+  /** The valid segments. The last segment ends before the invalid line. */
   segments: Segment[] = [];
   /** The bytes of the entries. A piece is one buffer with consecutive lines. */
   pieces: RecoveredPiece[] = [];
@@ -70,9 +70,12 @@ export class Scan {
 export const isDamaged = ({ bad, confirmed }: Scan, rules: StorageRules): boolean =>
   bad !== null && (bad.isCorrupt || rules.isDamage(bad.expected, confirmed));
 
-/** An entry takes about 300 bytes of the heap. After this many, commands are omitted, so that any log fits. */
+/**
+ * An entry takes about 300 bytes of the heap. After this many entries, commands are omitted, so that any log fits into
+ * the heap.
+ */
 const COMPLETE_ENTRIES_MAX = 50_000;
-/** Only pieces with short lines omit commands. Creating a batch of long ones would read too much from the disk. */
+/** Only pieces with short lines omit commands. Creating a batch of long commands would read too much from the disk. */
 const OMITTING_LINES_MIN = 32;
 const LINE_AFTER_HEADER = 2;
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
@@ -89,7 +92,7 @@ interface LazyReader {
   readonly isReadEarly: ((text: string) => boolean) | undefined;
 }
 
-/** Reads the files of a log one by one, in the order of their names. It keeps only their entries. */
+/** Reads the files of a log one by one, in the order of their names. The scanner keeps only the entries of the files. */
 export class LogScanner {
   readonly #snapshot: ChainPosition | null;
   readonly #truncationFrom: number | null;
@@ -97,7 +100,7 @@ export class LogScanner {
   readonly #pieceReader: PieceReader | null;
   readonly #isReadEarly: LazyReader['isReadEarly'];
   readonly #stateReader: StateReader | undefined;
-  /** How many files come before the current one. The first `add` raises it to 0. */
+  /** How many files come before the current file. The first `add` raises this number to 0. */
   #fileNumber = -1;
   #evictedPieceCount = 0;
 
@@ -152,7 +155,7 @@ export class LogScanner {
     const after = readSegmentHeader(file.bytes)?.after ?? null;
     const why = this.#headerProblem(file, after);
     if (why !== null) {
-      // A crash explains only an unreadable header, and not that of the oldest segment, which is always synced.
+      // A crash explains only an unreadable header, and not in the oldest segment, whose header is always synced.
       const isCorrupt = this.#hasNoSegment || after !== null;
       this.#recordBadLine(file, 0, 1, why, isCorrupt);
       return;
@@ -272,7 +275,10 @@ export class LogScanner {
     else for (const entry of added) entries.push(withLazyText(entry, piece));
   }
 
-  /** Committed lines are never truncated, so they can be read again. The newest piece always stays in memory. */
+  /**
+   * Committed lines are never truncated, so they can be read from the disk again. The newest piece always stays in
+   * memory.
+   */
   #evictCommittedPieces(): void {
     const { pieces } = this.scan;
     while (
@@ -322,7 +328,10 @@ export class LogScanner {
     if (!isCut) this.#scanForSyncedIndex(bytes, offset);
   }
 
-  /** Raises `confirmed` from the notes and headers after an invalid line. It ignores line feeds, which may be damaged. */
+  /**
+   * Raises `confirmed` from the notes and headers after an invalid line. The search ignores line feeds, which may be
+   * damaged.
+   */
   #scanForSyncedIndex(bytes: Uint8Array, from: number): void {
     for (let at = bytes.indexOf(BRACE, from); at >= 0; at = bytes.indexOf(BRACE, at + 1)) {
       const isNote = isNoteAt(bytes, at);
@@ -336,7 +345,7 @@ export class LogScanner {
   }
 }
 
-/** Returns the entries of the piece that must stay objects. The last entry of each term is always one of them. */
+/** Returns the entries of the piece that must stay objects. The last entry of each term always stays an object. */
 function omitCommands(
   entries: readonly Entry[],
   piece: RecoveredPiece,
@@ -364,7 +373,7 @@ const NOTE_OR_HEADER_BYTES_MAX = 512;
 const isNoteAt = (bytes: Uint8Array, at: number): boolean => startsWith(bytes, at, NOTE_START);
 const isHeaderAt = (bytes: Uint8Array, at: number): boolean => startsWith(bytes, at, HEADER_START);
 
-/** Returns the offset after the checksum of the note or header at `at`. Returns `at` if it has no checksum. */
+/** Returns the offset after the checksum of the note or header at `at`. Returns `at` if that line has no checksum. */
 function endOfNoteOrHeader(bytes: Uint8Array, at: number): number {
   const limit = Math.min(bytes.length, at + NOTE_OR_HEADER_BYTES_MAX);
   for (let offset = at; offset < limit; offset++) {

@@ -1,13 +1,13 @@
 /**
  * The types that describe a log: its lines in memory, its files, and how far it is written. Recovery builds a
- * `LogState` from the files, and `LogWriter` continues from it.
+ * `LogState` from the files, and `LogWriter` continues from that state.
  */
 
 /** A line in the log in which the node records its progress. Each node has its own notes. */
 export interface Note {
   /** All entries up to here are synced. */
   readonly synced: number;
-  /** All entries up to here are known to be committed, and are synced here. It is at most `synced`. */
+  /** All entries up to here are known to be committed, and are synced here. This index is at most `synced`. */
   readonly committed: number;
 }
 
@@ -31,11 +31,11 @@ export interface LogLines {
   readonly pieces: readonly Piece[];
 }
 
-/** A segment is one file of the log. This describes it as it will be after all submitted writes. */
+/** A segment is one file of the log. These fields describe the file as it will be after all submitted writes. */
 export interface Segment {
-  /** The index of its first entry, which is also its file name. The entry may not exist yet. */
+  /** The index of the segment's first entry, which is also the name of the file. The entry may not exist yet. */
   readonly first: number;
-  /** The entry before `first`. The header of the file records it. */
+  /** The entry before `first`. The header of the file records this position. */
   readonly after: ChainPosition;
   /** The size of the file, in bytes. */
   size: number;
@@ -47,7 +47,7 @@ export interface Segment {
 export interface LogProgress {
   /** The last entry that is synced. */
   durable: number;
-  /** The last entry that was given to the disk. It is at least `durable`. */
+  /** The last entry that was given to the disk. This index is at least `durable`. */
   submitted: number;
   /** The newest index that is known to be committed; at most the last entry. */
   committed: number;
@@ -55,7 +55,7 @@ export interface LogProgress {
   noted: Note;
   /** The last entry of the write in progress that was not truncated meanwhile, or null if there is no write. */
   writing: number | null;
-  /** The time at which a note is written without entries, in milliseconds, or null if none is due. */
+  /** The time at which a note is written without entries, in milliseconds, or null if no note is due. */
   noteAt: number | null;
   now: number;
   /** True if the newest segment ends with a note that is not synced. */
@@ -66,6 +66,9 @@ export interface LogProgress {
 export interface LogState extends Readonly<LogProgress> {
   readonly lines: LogLines;
   readonly segments: readonly Segment[];
-  /** The indexes of the entries that mark a snapshot, in ascending order. A new segment may start after each. */
+  /**
+   * The indexes of the entries that mark a snapshot, in ascending order. A new segment may start after each of these
+   * entries.
+   */
   readonly markers: readonly number[];
 }

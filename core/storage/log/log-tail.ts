@@ -18,7 +18,7 @@ export interface FollowedEntry {
 
 export type LogEvent =
   | FollowedEntry
-  /** The entries from `from` on were never committed, and those of another leader follow. */
+  /** The entries from `from` on were never committed, and the entries of another leader follow. */
   | { readonly type: 'replaced'; readonly from: number }
   /** A snapshot has replaced these entries before they were read. */
   | { readonly type: 'skipped'; readonly from: number; readonly to: number };
@@ -26,12 +26,15 @@ export type LogEvent =
 /** No segment is this large, so one read gets the rest of a file. */
 const SEGMENT_BYTES_MAX = 1024 ** 3;
 const ENTRY_LINE = /^\{"index":(\d+),"term":(\d+),.*,"crc":"[0-9a-f]{8}"\}$/s;
-/** The last bytes of a line include its checksum, so they serve as its fingerprint. */
+/** The last bytes of a line include the checksum, so these bytes serve as the line's fingerprint. */
 const FINGERPRINT_BYTES = 12;
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** The end of the last entry that was read. If `fingerprint` is no longer before it, the file was truncated. */
+/**
+ * The end of the last entry that was read. If `fingerprint` is no longer right before this position, the file was
+ * truncated.
+ */
 interface ReadPosition {
   readonly segment: number;
   readonly offset: number;
@@ -49,7 +52,8 @@ export class LogTail {
   /** Reports what has changed since the last call. The first call begins with the two newest segments. */
   *read(onEvent: (event: LogEvent) => void): Steps<void> {
     if (this.#position === null) checkLayout(yield* listDirectory('.'));
-    // The directory is listed before the files are read, because a segment is complete only when the next one exists.
+    // The directory is listed before the files are read, because a segment is complete only when the next segment
+    // exists.
     const segments = parseFileNumbers(yield* listDirectory(LOG));
     const [oldest] = segments;
     if (oldest === undefined) return;

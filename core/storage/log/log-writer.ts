@@ -1,10 +1,10 @@
 /**
  * Writes the lines of the Raft log to the disk, for `Storage`. `append` encodes the entries (`entry-line.ts`), and
- * `#flush` submits them with a sync. At most one write is in progress. Entries that arrive meanwhile share the next
- * write and its sync (group commit).
+ * `#flush` submits their lines with a sync. At most one write is in progress. Entries that arrive meanwhile share the
+ * next write and its sync (group commit).
  *
  * The log consists of files called segments. Notes are lines between the entries that record how far the log was synced.
- * Recovery needs them to tell damage from a write that a crash interrupted.
+ * Recovery needs the notes to tell damage from a write that a crash interrupted.
  */
 import type { Entry } from '../../raft/index.js';
 import type { ChainPosition, LogProgress, LogState, Note, Piece, Segment } from './log-state.js';
@@ -24,10 +24,10 @@ import {
 import type { Disk, DiskOperation, Owner } from '../types.js';
 import { syncDirectory } from '../disk/file-operations.js';
 
-/** A note is usually written with the next entries. If none come for this time, it is written alone. */
+/** A note is usually written with the next entries. If no entries come for this time, the note is written alone. */
 const NOTE_DELAY_MS = 20;
 
-/** After an entry that marks a snapshot, a new segment starts if the current one has 1/16 of its full size. */
+/** After an entry that marks a snapshot, a new segment starts if the current segment has 1/16 of its full size. */
 const MARKER_SIZE_DIVISOR = 16;
 
 export class LogWriter {
@@ -37,10 +37,13 @@ export class LogWriter {
   readonly #segmentBytes: number;
   readonly cache: LogCache;
   #segments: Segment[];
-  /** The indexes of the entries that mark a snapshot. A new segment may start after each. */
+  /** The indexes of the entries that mark a snapshot. A new segment may start after each of these entries. */
   #markers: number[];
   #progress: LogProgress;
-  /** Delays all appends until `uncork`, so that all appends of one turn of the event loop go out in one write. */
+  /**
+   * True while all appends are delayed until `uncork`, so that all appends of one turn of the event loop go out in one
+   * write.
+   */
   corked = false;
 
   constructor(
@@ -77,7 +80,7 @@ export class LogWriter {
 
   /** When a note must be written alone, or Infinity. */
   get deadline(): number {
-    // While a write is in progress, the note waits for its end.
+    // While a write is in progress, the note waits for the end of that write.
     const { writing, noteAt } = this.#progress;
     return writing === null ? (noteAt ?? Infinity) : Infinity;
   }
@@ -112,7 +115,7 @@ export class LogWriter {
     if (progress.writing !== null) {
       progress.writing = this.#rules.reportsAfterCut(progress.writing, from);
     }
-    // Notes about removed entries came after these entries in the file, so they are removed too.
+    // Notes about removed entries came after these entries in the file, so these notes are removed too.
     progress.noted = { ...progress.noted, synced: Math.min(progress.noted.synced, from - 1) };
   }
 
@@ -140,7 +143,7 @@ export class LogWriter {
     // A higher synced index must survive a power failure. A higher commit index alone is not worth a sync.
     const op = note.synced > progress.noted.synced ? 'append-sync' : 'append';
     const path = segmentPath(active.first);
-    // This marks a write as in progress, but one that makes no further entry durable.
+    // This marks a write as in progress, but a write that makes no further entry durable.
     progress.writing = progress.durable;
     progress.unsynced = op === 'append';
     this.#requests.submit('log', { op, path, size: active.size, data }, { for: 'log-write' });
@@ -148,7 +151,7 @@ export class LogWriter {
     progress.noted = note;
   }
 
-  /** Handles the end of a write, and starts the next one. Returns the last entry that became durable, or null. */
+  /** Handles the end of a write, and starts the next write. Returns the last entry that became durable, or null. */
   onWritten(now: number): ChainPosition | null {
     const progress = this.#progress;
     const last = progress.writing ?? 0;
@@ -161,7 +164,7 @@ export class LogWriter {
     return position;
   }
 
-  /** Replaces the log with an empty one that begins after `after`, the last entry of a received snapshot. */
+  /** Replaces the log with an empty log that begins after `after`, the last entry of a received snapshot. */
   reset(after: ChainPosition): void {
     const { segment, operations } = planReplacement(
       this.#owner,
@@ -180,13 +183,14 @@ export class LogWriter {
       submitted: index,
       committed: index,
       noted: { synced: index, committed: index },
-      // A write in progress belongs to the old log. With index 0, its completion reports no entry as durable.
+      // A write in progress belongs to the old log. With index 0, the completion of that write reports no entry as
+      // durable.
       writing: this.#progress.writing === null ? null : 0,
       noteAt: null,
     };
   }
 
-  /** Removes the segments that end at or before `index`, except the newest one, and evicts their lines. */
+  /** Removes the segments that end at or before `index`, except the newest segment, and evicts their lines. */
   release(index: number): void {
     const upTo = Math.min(index, this.#progress.durable);
     const operations: DiskOperation[] = [];
@@ -196,16 +200,17 @@ export class LogWriter {
       operations.push({ op: 'remove', path: segmentPath(oldest.first) });
     }
     if (operations.length > 0) operations.push(...syncDirectory(LOG, this.#rules));
-    // The eviction may read a line from a file, so it must come before the removal.
+    // The eviction may read a line from a file, so the eviction must come before the removal.
     this.cache.evict(upTo);
     this.#requests.submitAll('log', operations);
   }
 
-  /** Keeps at most `bytesMax` bytes of lines in memory, or more if they are after `applied` or not durable. */
+  /** Keeps at most `bytesMax` bytes of lines in memory, or more if the lines are after `applied` or not durable. */
   evict(applied: number, bytesMax: number): void {
     // Without synchronous reads, evicted lines could not be read back.
     if (this.#requests.disk.readNow === undefined) return;
-    // The newest durable line stays in memory, because a read of it could include later bytes that are not written yet.
+    // The newest durable line stays in memory, because reading that line from the disk could include later bytes that
+    // are not written yet.
     this.cache.evict(Math.min(applied, this.#progress.durable - 1), bytesMax);
   }
 
@@ -244,7 +249,7 @@ export class LogWriter {
     return readPiece(disk as Required<Disk>, segment, index, evicted);
   }
 
-  /** Returns the note to write, or null if nothing has changed since the last one. */
+  /** Returns the note to write, or null if nothing has changed since the last note. */
   #nextNote(): Note | null {
     const { durable, committed: commitIndex, noted } = this.#progress;
     const committed = Math.min(commitIndex, durable);

@@ -1,6 +1,7 @@
 /**
  * Plans the disk operations that create, truncate and replace segments, which are the files of the log. `LogWriter` and
- * recovery execute them. Their order matters: a crash between any two of them must not leave a gap in the log.
+ * recovery execute these operations. The order matters: a crash between any two operations must not leave a gap in the
+ * log.
  */
 import type { ChainPosition, Segment } from './log-state.js';
 import { encodeTruncation } from '../metadata-files.js';
@@ -72,7 +73,7 @@ export const finishTruncation = (rules: StorageRules): DiskOperation[] => [
 
 /**
  * Plans an empty log that begins after `after`, the last entry of a snapshot. It removes the later segments, creates
- * the new one, and only then removes the earlier ones. So a log without any segment is always a sign of damage.
+ * the new segment, and only then removes the earlier segments. So a log without any segment is always a sign of damage.
  */
 export function planReplacement(
   owner: Owner,

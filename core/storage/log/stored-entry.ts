@@ -1,6 +1,7 @@
 /**
- * Raft entries that refer to the bytes of their log line. With them, a follower writes the leader's lines without
- * encoding them again. A long command is also in memory only once, as bytes, and is decoded when it is applied.
+ * Raft entries that refer to the bytes of their log line. With such entries, a follower writes the leader's lines
+ * without encoding the entries again. A long command is also in memory only once, as bytes, and is decoded when it is
+ * applied.
  */
 import type { Entry, EntryBody } from '../../raft/index.js';
 import { TAIL_BYTES, decodeUtf8 } from '../sealed-line.js';
@@ -27,7 +28,7 @@ export class StoredEntry implements Entry {
     this.#line = line;
   }
 
-  /** Returns the piece with the line of the entry, or null if it has none. */
+  /** Returns the piece with the line of the entry, or null if the entry has no line. */
   static pieceOf(entry: Entry | undefined): PieceLines | null {
     return entry !== undefined && #piece in entry ? entry.#piece : null;
   }
@@ -50,7 +51,8 @@ export const COMMA = ','.charCodeAt(0);
 export function withLazyText(entry: Entry, piece: PieceLines & { readonly first: number }): Entry {
   const { index, term: entryTerm, body } = entry;
   const { first, starts } = piece;
-  // In V8, one substring keeps the text of the whole piece in memory. So the average line length decides for all.
+  // In V8, one substring keeps the text of the whole piece in memory. So the average line length decides for all lines
+  // of the piece.
   const bytes = (starts.at(-1) ?? 0) - (starts[0] ?? 0);
   if (body.kind !== 'command' || bytes < LONG_LINE_BYTES * (starts.length - 1)) return entry;
   const line = index - first;
@@ -84,7 +86,10 @@ class StoredCommand {
   readonly kind = 'command';
   readonly #piece: PieceLines;
   readonly #line: number;
-  /** The letter after the opening quote. With it, `startsWith` rarely has to read an evicted line from the disk. */
+  /**
+   * The letter after the opening quote. With this letter, `startsWith` rarely has to read an evicted line from the
+   * disk.
+   */
   readonly #firstLetter: number | undefined;
 
   constructor(
@@ -104,7 +109,7 @@ class StoredCommand {
     return text;
   }
 
-  /** The start of the text, for display. It may end in the middle of a character. */
+  /** The start of the text, for display. This start may end in the middle of a character. */
   get opening(): string {
     return new TextDecoder().decode(this.#bytes().subarray(0, OPENING_BYTES));
   }

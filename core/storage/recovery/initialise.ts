@@ -1,6 +1,6 @@
 /**
  * Creates the data directory of a node, at its first start or from a backup. identity.json is written last. A directory
- * without it counts as blank, so a first start that crashes can simply be repeated.
+ * without that file counts as blank, so a first start that crashes can simply be repeated.
  */
 import { term, type Vote } from '../../raft/index.js';
 import { encodeIdentity, encodeVote } from '../metadata-files.js';
@@ -60,7 +60,10 @@ Change nothing here by hand: log, snapshot, identity and vote have checksums, an
 if one is wrong. Do not copy this directory to make a second node.
 `;
 
-/** Creates the directory. `writeContents` writes an empty log by default. For a backup, it adds the snapshot. */
+/**
+ * Creates the directory. `writeContents` writes an empty log by default. For a restore, `writeContents` also writes the
+ * snapshot.
+ */
 export function* initialise(
   identity: Identity,
   vote: Vote,

@@ -1,6 +1,6 @@
 /**
  * The steps of `recovery.ts` that concern the log, in their order: read its files (segments), refuse damage, truncate
- * an end that was never synced, and replace the log if it does not contain the last entry of the snapshot.
+ * an end that was never synced, and replace the log if the log does not contain the last entry of the snapshot.
  */
 import type { ChainPosition, LogState, LogProgress } from '../log/log-state.js';
 import { LogCache } from '../log/log-cache.js';
@@ -25,7 +25,7 @@ const NO_BYTES = new Uint8Array(0);
 
 /**
  * Reads the segments one by one. Only the bytes from the first file with an invalid line on stay in memory, because
- * they may have to be copied to quarantine/, where recovery keeps what it removes.
+ * these bytes may have to be copied to quarantine/, where recovery keeps what it removes.
  */
 export function* readSegments(
   names: readonly string[],
@@ -38,7 +38,7 @@ export function* readSegments(
   const files: SegmentFile[] = [];
   for (const first of firstIndexes) {
     const bytes = (yield* readFile(segmentPath(first))) ?? NO_BYTES;
-    // A file that another directory wrote is not damage, and must not be truncated. The operator must replace it.
+    // A file that another directory wrote is not damage, and must not be truncated. The operator must replace that file.
     const header = readSegmentHeader(bytes);
     if (header !== null) checkOwner(segmentPath(first), header.owner, identity);
     scanner.add({ first, bytes });

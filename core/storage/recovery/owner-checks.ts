@@ -28,7 +28,7 @@ export function checkOwner(path: string, { clusterId, storeId }: Owner, identity
   });
 }
 
-/** Returns the header of a snapshot, or null if it is not valid. Throws `Refused` for another format. */
+/** Returns the header of a snapshot, or null if the header is not valid. Throws `Refused` for another format. */
 export function* loadSnapshotHeader(path: string): Steps<SnapshotHeader | null> {
   const { data } = yield* perform({ op: 'read', path, offset: 0, length: HEADER_BYTES_MAX });
   checkFormat(path, data);

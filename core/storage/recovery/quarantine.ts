@@ -1,6 +1,6 @@
 /**
  * Recovery does not destroy invalid data. It moves a torn end of the log or a damaged snapshot into quarantine/, with a
- * file that gives the reason, so that an operator can examine it. Only the newest items are kept.
+ * file that gives the reason, so that an operator can examine the data. Only the newest items are kept.
  */
 import { QUARANTINE } from '../paths.js';
 import type { StorageRules } from '../rules.js';

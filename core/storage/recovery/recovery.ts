@@ -65,7 +65,7 @@ const BLANK: Blank = { code: 'blank', message: 'the directory has no data of a n
 
 /**
  * Recovers the directory, or returns why it cannot be used. `reader` receives the lines of the snapshot. With `disk`,
- * older lines of the log are read again when they are needed, instead of staying in memory. A dry run keeps no
+ * older lines of the log are read again on demand, instead of staying in memory. A dry run keeps no
  * entries, so its caller must stop at the first operation that does not read.
  */
 export function* recover(
@@ -98,7 +98,8 @@ function* recoverOrThrow(
       message: `${RESTORING}: a restore of this directory has failed or was interrupted. Run relevo restore again, or delete the directory to start this node empty.`,
     });
   }
-  // This file is read before the log, because both advance while `inspect` reads the directory of a running node.
+  // This file is read before the log, because this file and the log both advance while `inspect` reads the directory of
+  // a running node.
   const committedBytes = root.includes(COMMITTED) ? yield* readFile(COMMITTED) : null;
   const names = {
     root,
@@ -110,7 +111,8 @@ function* recoverOrThrow(
   const identity = identityBytes && decodeIdentity(identityBytes);
   const mismatch = identity && checkIdentity(identity, expected);
   if (identity === null || mismatch !== null) {
-    // A directory that has never had a term or an entry binds nothing, so other settings may take it over.
+    // A directory that has never had a term or an entry has no data to protect, so a node with other settings may take
+    // the directory over.
     const fileWithData = yield* findFileWithData(names.log, names.snapshots);
     if (fileWithData === null) return BLANK;
     throw mismatch ?? damageError(`${IDENTITY} is missing beside ${fileWithData}`);
@@ -250,7 +252,7 @@ interface FoundSnapshots {
   readonly older: readonly number[];
 }
 
-/** Finds the newest valid snapshot. If the newest file is damaged, it tries only the one before it. */
+/** Finds the newest valid snapshot. If the newest file is damaged, only the snapshot before that file is tried. */
 function* findSnapshot(names: readonly string[], reader: StateReader): Steps<FoundSnapshots> {
   const indexes = parseFileNumbers(names).reverse();
   let damaged: FoundSnapshots['damaged'] = null;
@@ -320,7 +322,7 @@ function* removeTempFiles(
   }
 }
 
-/** Moves a damaged newest snapshot to the quarantine, and removes older ones. */
+/** Moves a damaged newest snapshot to the quarantine, and removes the snapshots before the newest valid snapshot. */
 function* removeUnusedSnapshots(
   { damaged, older }: FoundSnapshots,
   rules: StorageRules,

@@ -1,5 +1,5 @@
 /**
- * Writes and reads backup files, and creates a data directory from one, for `relevo backup` and `relevo restore`. A
+ * Writes and reads backup files, and creates a data directory from a backup, for `relevo backup` and `relevo restore`. A
  * backup has the form of a snapshot (`line-file.ts`) with another header. A node's own snapshot file can be used as a
  * backup too.
  */
@@ -17,7 +17,7 @@ import { writePart, finishFile, newFile } from '../disk/file-operations.js';
 export interface BackupHeader {
   /** The cluster that the backup was taken from. */
   readonly clusterId: string;
-  /** The time of the backup in ISO 8601. It is null for a node's snapshot file, which does not contain it. */
+  /** The time of the backup in ISO 8601. It is null for a node's snapshot file, which does not contain a time. */
   readonly takenAt: string | null;
 }
 

@@ -1,6 +1,6 @@
 /**
  * Writes and reads the file format that snapshots and backups share: a header line, the lines of the state, and a
- * footer with the line count and the checksum of everything before it. The footer reveals a truncated or changed file.
+ * footer with the line count and the checksum of all earlier bytes. The footer reveals a truncated or changed file.
  * Files are processed in parts, so they may be larger than the memory.
  */
 import { crc32, fromHex, hex } from '../crc32.js';
@@ -15,7 +15,7 @@ const encoder = new TextEncoder();
 const FIRST_STATE_LINE = 2;
 /** The limit for a line with its line feed. The largest key and value take 64 MiB, and V8's strings end at 512 MiB. */
 export const LINE_BYTES_MAX = 72 * 1024 * 1024;
-/** The reader holds the last complete line, and the beginning of the next one. */
+/** The reader holds the last complete line, and the beginning of the next line. */
 const HELD_BACK_BYTES_MAX = 2 * LINE_BYTES_MAX;
 
 /** A line exceeds `LINE_BYTES_MAX`. */
@@ -39,7 +39,7 @@ export class LineFileWriter {
     this.#crc = crc32(header);
   }
 
-  /** Returns the next part of the file, or null if too few lines are collected for one. Throws `LineTooLong`. */
+  /** Returns the next part of the file, or null if too few lines are collected for a part. Throws `LineTooLong`. */
   add(line: string): Uint8Array | null {
     // One UTF-16 code unit takes at most three bytes in UTF-8, so a shorter line cannot exceed the limit.
     if (3 * line.length >= LINE_BYTES_MAX) this.#checkLength(line);
@@ -132,15 +132,15 @@ export class LineFileReader<Header> {
     return this.#formatProblem;
   }
 
-  /** Reads the next bytes of the file. They may end in the middle of a line, or of a character. */
+  /** Reads the next bytes of the file. The bytes may end in the middle of a line, or of a character. */
   feed(bytes: Uint8Array): void {
     this.#bytesRead += bytes.length;
     if (this.#firstError !== null) return;
     const firstEnd = bytes.indexOf(LINE_FEED) + 1;
-    // The parts of a long line are joined only at its end, because otherwise that would take quadratic time.
+    // The parts of a long line are joined only at its end, because joining after each part would take quadratic time.
     if (firstEnd === 0) this.#holdBack(bytes);
     else {
-      // Usually only the first line must be joined with earlier bytes, and the others are read without a copy.
+      // Usually only the first line must be joined with earlier bytes, and the other lines are read without a copy.
       const hasMoreLines = bytes.includes(LINE_FEED, firstEnd);
       const joined = concatenate([
         ...this.#heldBack,
@@ -213,7 +213,7 @@ export class LineFileReader<Header> {
     }
   }
 
-  /** Call it at the end of the file. Returns the result, or what is wrong with the file. */
+  /** Call this method at the end of the file. Returns the result, or what is wrong with the file. */
   end(): LineFile<Header> | string {
     if (this.#firstError !== null) return this.#firstError;
     if (this.#header === null) {
@@ -227,7 +227,7 @@ export class LineFileReader<Header> {
   }
 }
 
-/** Returns the number of lines before the first one that is not UTF-8. */
+/** Returns the number of lines before the first line that is not UTF-8. */
 function countValidLines(bytes: Uint8Array): number {
   let lines = 0;
   for (let start = 0; start < bytes.length; lines++) {

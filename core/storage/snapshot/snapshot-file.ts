@@ -1,7 +1,7 @@
 /**
  * The header of a snapshot file, and the reader that verifies such a file. The header has what Raft needs to continue
- * after the snapshot. `Snapshots` writes it. Recovery and `SnapshotReceiver` read it. `line-file.ts` defines the rest
- * of the file.
+ * after the snapshot. `Snapshots` writes the header. Recovery and `SnapshotReceiver` read it. `line-file.ts` defines
+ * the rest of the file.
  */
 import { logIndex, term, type SnapshotMeta, type Membership } from '../../raft/index.js';
 import { hex } from '../crc32.js';
@@ -49,7 +49,7 @@ export class SnapshotReader extends LineFileReader<SnapshotHeader> {
     super(HEADER_PARSER, stateReader);
   }
 
-  /** Call it at the end of the file. Returns the result, or what is wrong with the file. */
+  /** Call this method at the end of the file. Returns the result, or what is wrong with the file. */
   finish(): SnapshotContents | string {
     const file = this.end();
     if (typeof file === 'string') return file;
@@ -70,7 +70,7 @@ export function readSnapshotHeader(
   const at = readPosition(value);
   const { format, clusterId } = value;
   if (format !== FORMAT || at === null || typeof clusterId !== 'string') return null;
-  // The log's parser validates the membership, and it takes the text of the field.
+  // The log's parser validates the membership, and that parser takes the text of the field.
   const membership = parseMembership(`"membership":${tryStringify(value['membership'])}`);
   if (membership === null) return null;
   return at.index > 0 ? { clusterId, at, membership } : null;

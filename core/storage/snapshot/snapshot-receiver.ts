@@ -1,10 +1,10 @@
 /**
  * Stores the snapshot that the leader sends to a follower that is far behind (InstallSnapshot in the Raft paper).
- * `Storage` passes the chunks here. They go into a temporary file, which gets its final name only after it is verified.
- * A snapshot has the same bytes on every node, so a new leader can continue an interrupted transfer.
+ * `Storage` passes the chunks here. The chunks go into a temporary file, which gets its final name only after it is
+ * verified. A snapshot has the same bytes on every node, so a new leader can continue an interrupted transfer.
  *
  * The state is loaded from the file, and only when the file is complete and its checksum is right. Until then the node
- * needs no memory for it, and from then on it may free its old state.
+ * needs no memory for the new state, and from then on the node may free its old state.
  */
 import { logIndex, type SnapshotMeta } from '../../raft/index.js';
 import { NO_READER, SnapshotReader, type SnapshotContents } from './snapshot-file.js';
@@ -17,14 +17,17 @@ import { writePart, finishFile, syncOnTheWay } from '../disk/file-operations.js'
 
 interface Incoming {
   readonly meta: SnapshotMeta;
-  /** `reading` passes the lines of the file to the `StateReader`, and `indexing` lets it finish its work. */
+  /** `reading` passes the lines of the file to the `StateReader`, and `indexing` lets that reader finish its work. */
   phase: 'receiving' | 'reading' | 'indexing' | 'renaming';
-  /** Verifies the bytes as they arrive. A second one verifies them as they are read back. */
+  /**
+   * The reader that verifies the bytes as they arrive. A second reader replaces it, and verifies the bytes as they are
+   * read back.
+   */
   fileReader: SnapshotReader;
-  /** How many bytes the disk has written, and how many it was given. */
+  /** How many bytes the disk has written, and how many bytes were submitted to the disk. */
   storedBytes: number;
   submittedBytes: number;
-  /** It is null until the file is complete and verified. */
+  /** The description of the file. It is null until the file is complete and verified. */
   contents: SnapshotContents | null;
 }
 
@@ -54,7 +57,10 @@ export class SnapshotReceiver {
     this.#stateReader = reader;
   }
 
-  /** Stores the next bytes, or starts again at offset 0. If they do not continue the file, reports the offset that is needed. */
+  /**
+   * Stores the next bytes, or starts again at offset 0. If the bytes do not continue the file, reports the offset that
+   * is needed.
+   */
   store(meta: SnapshotMeta, offset: number, data: Uint8Array): StorageEvent[] {
     const incoming = this.#continueOrStart(meta, offset);
     const end = offset + data.length;
@@ -140,7 +146,10 @@ export class SnapshotReceiver {
     return this.#incoming?.phase ?? null;
   }
 
-  /** Lets the `StateReader` do another slice of work. After the last one, it renames the file, or rejects an invalid state. */
+  /**
+   * Lets the `StateReader` do another slice of work. After the last slice, this method renames the file, or rejects an
+   * invalid state.
+   */
   continueIndexing(): StorageEvent[] {
     const incoming = this.#incoming;
     if (incoming?.phase !== 'indexing' || this.#stateReader.finish?.() === false) return [];

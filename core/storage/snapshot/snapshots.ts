@@ -1,7 +1,7 @@
 /**
- * Manages the snapshot files of a node, for `Storage`: it writes new ones, reads them for followers, and removes
- * replaced ones. A new snapshot is written in slices to a temporary file, which is then renamed. It is reported as
- * saved after the removal of the files that it replaces. Only one snapshot is written at a time.
+ * Manages the snapshot files of a node, for `Storage`: it writes new snapshots, reads snapshots for followers, and
+ * removes replaced files. A new snapshot is written in slices to a temporary file, which is then renamed. The snapshot
+ * is reported as saved after the removal of the files that it replaces. Only one snapshot is written at a time.
  */
 import type { SnapshotMeta, LogIndex } from '../../raft/index.js';
 import { encodeSnapshotHeader, type SnapshotContents } from './snapshot-file.js';
@@ -14,7 +14,10 @@ import type { DiskOperation, Owner, SnapshotHash } from '../types.js';
 import { writePart, finishFile, syncDirectory, syncOnTheWay } from '../disk/file-operations.js';
 import { concatenate } from '../../collections/concatenate.js';
 
-/** A marker is the log entry at which every node takes a snapshot. This is its position, and the membership there. */
+/**
+ * A marker is the log entry at which every node takes a snapshot. This type has the marker's position, and the
+ * membership there.
+ */
 export type Marker = Omit<SnapshotMeta, 'size'>;
 
 /** Provides the state at the marker, as lines without line feeds. */
@@ -80,7 +83,7 @@ export class Snapshots {
 
   /** Starts a snapshot of the state at the marker. `position` adds the log's checksum there, for the file's header. */
   startWriting(marker: Marker, position: ChainPosition, source: SnapshotSource): void {
-    // Every snapshot at the same marker has the same state, so the one in progress is enough.
+    // Every snapshot at the same marker has the same state, so the snapshot in progress is enough.
     if (marker.index <= this.newestIndex || marker.index === this.#inProgress?.marker.index) {
       source.close();
       return;
@@ -102,7 +105,7 @@ export class Snapshots {
     };
   }
 
-  /** Encodes up to `budgetLines` lines. Returns false if no lines remain, or if it must wait for the disk. */
+  /** Encodes up to `budgetLines` lines. Returns false if no lines remain, or if the snapshot must wait for the disk. */
   writeSlice(budgetLines: number): boolean {
     const snapshot = this.#inProgress;
     if (snapshot === null || snapshot.isSourceDone) return false;
@@ -153,7 +156,10 @@ export class Snapshots {
     );
   }
 
-  /** Returns the snapshot to report as saved. If files must be removed first, `onReplacedRemoved` returns it later. */
+  /**
+   * Returns the snapshot to report as saved. If files must be removed first, `onReplacedRemoved` returns the snapshot
+   * later.
+   */
   onRenamed(index: number, now: number): SnapshotMeta | null {
     const snapshot = this.#inProgress;
     if (snapshot?.marker.index === index) {
@@ -163,12 +169,12 @@ export class Snapshots {
       this.#unreported = { index: marker.index, term, membership, size };
       this.newest = { index, hash: snapshot.encoder.crc };
     }
-    // An abandoned snapshot may have been renamed too. Its file is tracked, so that it is removed later.
+    // An abandoned snapshot may have been renamed too. Its file is tracked, so that the file is removed later.
     this.#trackFile(index);
     return this.removeReplaced(now) ? null : this.onReplacedRemoved();
   }
 
-  /** Returns the snapshot to report as saved, or null if none has waited for this removal. */
+  /** Returns the snapshot to report as saved, or null if no snapshot has waited for this removal. */
   onReplacedRemoved(): SnapshotMeta | null {
     const saved = this.#unreported;
     this.#unreported = null;

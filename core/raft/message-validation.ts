@@ -82,7 +82,9 @@ function validateAppend({
       return `membership in entry ${entry.index} out of range`;
     }
   }
-  return lastTerm <= term ? null : `its last entry is of term ${lastTerm}, later than its own`;
+  return lastTerm <= term
+    ? null
+    : `its last entry has term ${lastTerm}, but the message has term ${term}`;
 }
 
 const describeWrongTerm = ({ index, term }: Entry): string =>

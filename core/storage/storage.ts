@@ -355,4 +355,4 @@ const savedEvents = (snapshot: SnapshotMeta | null): StorageEvent[] =>
 const NO_BYTES = new Uint8Array(0);
 
 const describeOldSnapshot = (committed: number): string =>
-  `entries up to ${committed} are committed here, and it is not newer`;
+  `the snapshot is not newer than this node's commit index, ${committed}`;

@@ -54,7 +54,10 @@ type SnapshotFile = Inspection['snapshots'][number];
 export function readSurvivor(directory: string, progress: Progress): Survivor {
   const inspection = inspectDirectory(directory, /* entriesMax */ 1);
   const { identity, entries, base, snapshots } = inspection;
-  if (identity === null) throw new UsageError(`${directory}: no node has used this directory`);
+  if (identity === null) {
+    const advice = 'name the data directory of one node, which contains log/';
+    throw new UsageError(`${directory}: no node has used this directory; ${advice}`);
+  }
   // The snapshots are sorted newest first. The log begins after the index `base`, so the snapshot must cover `base`.
   const snapshot = snapshots.find(({ fault }) => fault === null);
   const snapshotIndex = snapshot?.index ?? 0;

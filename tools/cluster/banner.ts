@@ -14,8 +14,10 @@ export function startLines(cluster: Cluster): readonly string[] {
   const { dataDirectory, wiped, reused, nodes, proxies, settings } = cluster;
   const lines: string[] = [];
   if (wiped) lines.push(`--fresh: removed the old data in ${dataDirectory}`);
-  if (reused)
-    lines.push(`using the existing data in ${dataDirectory} (to start without it, use --fresh)`);
+  if (reused) {
+    const fresh = `${COMMAND_NAMES.startWithFlags} --fresh`;
+    lines.push(`using the existing data in ${dataDirectory} (to delete it: ${fresh})`);
+  }
   const [firstNode] = nodes;
   lines.push(...settings.warnings);
   if (settings.ignored.length > 0) {
@@ -74,7 +76,7 @@ export function bannerLines(
       (proxy) => `dashboard: http://127.0.0.1:${proxy.httpPort}/#token=${token}`,
     ),
     `logs: ${shortPath(cluster.logDirectory)}; data: ${shortPath(cluster.dataDirectory)} (text files; each node's keys are in its keys.txt)`,
-    'try: set 1 1 | get 1 | cluster | kill leader | files ada | help',
+    'try: set 1 1 · get 1 · cluster · kill leader · files ada · help',
   ];
 }
 

@@ -4,6 +4,7 @@
  * that a later run reuses them.
  */
 import { join, resolve } from 'node:path';
+import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 import {
   loadNodeConfig,
   formatNodeList,
@@ -320,7 +321,7 @@ function checkReuse(
     throw new ClusterError(
       'wrong-node-count',
       `${dataDirectory} contains a cluster of ${count} node(s), not ${String(options.nodes)}; ` +
-        `remove --nodes, use another directory with --data DIR, or delete the data with --fresh.`,
+        `remove --nodes, use another directory with --data DIR, or delete the data with ${COMMAND_NAMES.startWithFlags} --fresh.`,
     );
   }
   const { clusterName } = local;
@@ -335,7 +336,7 @@ function checkReuse(
   throw new ClusterError(
     'wrong-settings',
     `${dataDirectory} was created for ${problem}; remove the setting, use another directory with --data DIR, or ` +
-      'delete the data with --fresh.',
+      `delete the data with ${COMMAND_NAMES.startWithFlags} --fresh.`,
   );
 }
 

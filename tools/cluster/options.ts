@@ -52,7 +52,7 @@ export function parseStartOptions(
       '\nAt the prompt, "help" lists the commands. docs/settings.md has all settings.',
     )
     .showHelpAfterError()
-    .option('--nodes <count>', 'number of nodes: 1, 3 or 5 (default: 3)', parseCount)
+    .option('--nodes <count>', 'number of nodes, usually 1, 3 or 5 (default: 3)', parseCount)
     .option('--proxies <count>', 'number of proxies', parseCount, 1)
     .option('--data <directory>', 'directory for data and logs (default: ./data)')
     .option('--fresh', 'delete the data of earlier runs first')

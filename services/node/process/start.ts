@@ -90,7 +90,7 @@ const NO_TLS: Identities = {
 const STOP_MS_MAX = 3_500;
 const STOP_POLL_MS = 5;
 const LOG_HINT =
-  'hides internal entries, so their numbers are skipped (LOG_LEVEL=debug shows them) · hides keys while it catches up, and if authentication is on';
+  'this log skips internal entries, so the entry numbers have gaps (LOG_LEVEL=debug shows all)';
 const LEADER_STOPPED_TEXT =
   'has stopped · a leader that is asked to stop hands over first · to cause a crash instead, use kill -9 with the pid that a node logs at its start';
 

@@ -18,7 +18,7 @@ test('each method of the table is a target on each transport that carries it', (
     const own = targets.filter(({ method }) => method?.path === path);
     const json = http === undefined ? [] : ['proxy gateway', 'proxy websocket'];
     expect(new Set(own.map(({ port, transport }) => `${port} ${transport}`))).toEqual(
-      new Set(['proxy session', 'node session', 'proxy grpc', ...json]),
+      new Set(['proxy envelope', 'node envelope', 'proxy grpc', ...json]),
     );
   }
 });
@@ -37,7 +37,7 @@ test.each([1, 2, 3])(
       .map(({ name }) => name);
     const frames = targets.filter(({ method }) => method === null);
     expect(first).toEqual(
-      expect.arrayContaining(frames.map(({ port, name }) => `flood/${port}/session/${name}`)),
+      expect.arrayContaining(frames.map(({ port, name }) => `flood/${port}/envelope/${name}`)),
     );
   },
 );

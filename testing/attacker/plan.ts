@@ -13,7 +13,7 @@ import { listTargets, type Target } from './targets.js';
 
 /** One tactic against one target. */
 export interface Cell {
-  /** `tactic/port/transport/target`, such as `flood/node/session/frame.ping`. */
+  /** `tactic/port/transport/target`, such as `flood/node/envelope/frame.ping`. */
   readonly name: string;
   readonly port: Port['kind'];
   readonly play: Play;
@@ -45,7 +45,7 @@ export function together(attacks: readonly Attack[]): Play {
 
 /**
  * Returns groups of cells, which take turns. No run has time for all cells, so each group begins with those that can
- * cause the most work for each byte: the messages with the most lists, the session, which has batches, and the proxy,
+ * cause the most work for each byte: the messages with the most lists, the envelope stream, which has batches, and the proxy,
  * which passes the work on.
  */
 export function planCells(schema: Schema, random: Random): Cell[][] {

@@ -13,12 +13,12 @@ export interface Target {
   readonly path: string;
   /** Null: a frame without a payload. */
   readonly method: Method | null;
-  /** On the session: the fields of `Request` that select this target. */
+  /** On the envelope stream: the fields of `Request` that select this target. */
   readonly envelope?: { readonly kind: number; readonly method?: number };
 }
 
 export function listTargets(schema: Schema): Target[] {
-  const onSession = (
+  const inEnvelope = (
     name: string,
     method: Method | null,
     envelope: Required<Target>['envelope'],
@@ -37,7 +37,7 @@ export function listTargets(schema: Schema): Target[] {
     const name = method.path.replace(/.*\./, '').replace('/', '.');
     const grpc: Target = { name, transport: 'grpc', port: 'proxy', path: method.path, method };
     const row = ALL_METHODS.find(({ path }) => path === method.path);
-    // A node serves the methods of the table only on the session.
+    // A node serves the methods of the table only on the envelope stream.
     if (row === undefined) return [grpc, { ...grpc, port: 'node' }];
     const { route, number, http = [] } = row;
     const kinds =
@@ -46,7 +46,7 @@ export function listTargets(schema: Schema): Target[] {
         : [route === 'proxy' ? ('read' as const) : route];
     return [
       ...kinds.flatMap((kind) =>
-        onSession(`${name}.${kind}`, method, { kind: RequestKind[kind], method: number }),
+        inEnvelope(`${name}.${kind}`, method, { kind: RequestKind[kind], method: number }),
       ),
       grpc,
       ...http.slice(0, 1).flatMap((path) =>
@@ -60,6 +60,6 @@ export function listTargets(schema: Schema): Target[] {
   });
   const frames = Object.entries({ ...RequestKind, unknown: 99 })
     .filter(([, kind]) => !methods.some(({ envelope }) => envelope?.kind === kind))
-    .flatMap(([name, kind]) => onSession(`frame.${name}`, null, { kind }));
+    .flatMap(([name, kind]) => inEnvelope(`frame.${name}`, null, { kind }));
   return [...methods, ...frames];
 }

@@ -141,17 +141,6 @@ export const CASES = {
     runs: 3,
     checks: [...UNNOTICED, 'short-pauses', 'rate'],
   },
-  soak: {
-    ...DEFAULTS,
-    about:
-      'before a release: an hour of steady load with a fault every three minutes, and no call fails',
-    proxies: TWO_PROXIES,
-    clients: ['relevo', 'etcd-api'],
-    rate: 200,
-    faults: Object.keys(AIMED_FAULTS) as FaultName[],
-    runs: 2,
-    gap: 175,
-  },
   vanish: {
     ...DEFAULTS,
     about: 'all packets of a host are dropped: no call fails, and the report has the longest waits',

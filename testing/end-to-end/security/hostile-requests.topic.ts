@@ -7,7 +7,7 @@ import { status } from '@grpc/grpc-js';
 import { emptyRequest } from '#core/envelope/frames.js';
 import { closeAll, dial, repliesIn } from '#runtime/rpc/envelope/testing/loopback.js';
 import { prefixed } from '#runtime/rpc/http2/testing/memory-socket.js';
-import { headers, reset } from '#runtime/rpc/server/testing/frames.js';
+import { headers, PREFACE, reset, settings } from '#runtime/rpc/server/testing/frames.js';
 import { RawConnection } from '#runtime/rpc/server/testing/raw-connection.js';
 import { encodeRequest } from '#services/client/index.js';
 import { sharedCluster, until, type Fixture } from '../fixture.js';
@@ -73,8 +73,9 @@ describe('hostile requests', () => {
 
   test('a call that the peer port refuses, and that is reset in the same packet', async () => {
     const { peerPort, httpPort } = shared.cluster.node('ada');
-    const connection = new RawConnection({ host: '127.0.0.1', port: peerPort }).greet();
-    connection.send(Buffer.concat([headers(1, '/none/None'), reset(1)]));
+    const connection = new RawConnection({ host: '127.0.0.1', port: peerPort });
+    // One write: grpc-js throws only if the call arrives together with the preface.
+    connection.send(PREFACE, settings(), headers(1, '/none/None'), reset(1));
     // If a new grpc-js no longer throws here, the special case in service.ts can go.
     await until('the error is counted', async () => {
       const metrics = await fetch(`http://127.0.0.1:${httpPort}/metrics`);

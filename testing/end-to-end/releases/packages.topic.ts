@@ -158,7 +158,7 @@ describe('the package', () => {
     // esbuild names each source in a comment.
     expect(code).toMatch(/^\/\/ services\/client\/library\/relevo\.ts$/m);
     const server =
-      /^\/\/ (core\/(raft|kv|storage)|services\/(?!client\/(core|library|package))|runtime\/(config|rpc\/server)|tools|dashboard).*/gm;
+      /^\/\/ (core\/(raft|kv|storage)|services\/(?!client\/(session|library|package))|runtime\/(config|rpc\/server)|tools|dashboard).*/gm;
     expect(code.match(server)).toBeNull();
   });
 

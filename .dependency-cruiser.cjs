@@ -63,7 +63,11 @@ const ALLOWED = [
     [...BASICS, 'core/api', 'core/protobuf'],
     'Requests and replies do not depend on their payloads. They use only the byte functions of the codec.',
   ],
-  ['core/identity', ['core/envelope'], 'Ids and versions are compared in the same way by every program.'],
+  [
+    'core/identity',
+    ['core/envelope'],
+    'Ids and versions are compared in the same way by every program.',
+  ],
   [
     'core/storage',
     ['core/raft', ...BASICS, 'core/protobuf'],
@@ -125,7 +129,11 @@ const ALLOWED = [
     ['core', 'runtime', 'services/client', 'services/client/cli', 'simulator', MESSAGES],
     'Tools start processes and talk to them as a client does.',
   ],
-  ...['tools/build', 'tools/package'].map((folder) => [folder, ['tools', 'dashboard'], 'The build runs before any TypeScript is compiled.']),
+  ...['tools/build', 'tools/package'].map((folder) => [
+    folder,
+    ['tools', 'dashboard'],
+    'The build runs before any TypeScript is compiled.',
+  ]),
   ['deploy', ['runtime'], 'A deployment installs the package, and does not load the services.'],
 ];
 

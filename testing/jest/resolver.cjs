@@ -8,7 +8,9 @@ module.exports = (name, options) => {
   // Imports use the name of the built .js file.
   if (/^[.#].*[.]js$/.test(name)) {
     const path = name.replace(/js$/, 'ts');
-    const source = name.startsWith('#') ? join(options.rootDir, path.slice(1)) : join(options.basedir, path);
+    const source = name.startsWith('#')
+      ? join(options.rootDir, path.slice(1))
+      : join(options.basedir, path);
     if (existsSync(source)) return source;
   }
   return options.defaultResolver(name, options);

@@ -10,7 +10,9 @@ import { Process } from '../process.js';
 import type { WireMessage, Signal } from '../process.js';
 
 const SESSIONS = 150;
-const FAR_READS = 300;
+/** The far reads need several messages, because a message has at most 1 MiB. */
+const FAR_MESSAGES = 3;
+const FAR_READS_PER_MESSAGE = 100;
 const READS = 1_500;
 /** With keys of this size, the waiting reads of a full flood need more than a caller's share of a node's memory. */
 const FAR_KEY_BYTES = 8 * 1024;
@@ -60,15 +62,18 @@ export class Flooder extends Process {
     const staleRead = encodeRequest('Range', EVERYTHING, true);
     const farRead = encodeRequest('Range', { key: 'k'.repeat(FAR_KEY_BYTES) }, true);
     const scaled = (count: number): number => scaledToFlood(this.world.plan, count);
-    const requests = [
-      ...this.requests(scaled(SESSIONS), { kind: RequestKind.openSession }),
-      ...this.requests(scaled(FAR_READS), { ...farRead, minRevision: FAR_REVISION }),
+    const send = (requests: readonly Request[]): void => {
+      const message: WireMessage = { type: 'requests', requests: this.requestsOnWire(requests) };
+      this.world.network.send(stream.id, 0, message, this.world.now);
+    };
+    send(this.requests(scaled(SESSIONS), { kind: RequestKind.openSession }));
+    for (let sent = 0; sent < FAR_MESSAGES; sent += 1)
+      send(this.requests(scaled(FAR_READS_PER_MESSAGE), { ...farRead, minRevision: FAR_REVISION }));
+    send([
       // Request one part, and never grant another.
       ...this.requests(1, { ...staleRead, credit: 1 }),
       ...this.requests(scaled(READS), read),
-    ];
-    const message: WireMessage = { type: 'requests', requests: this.requestsOnWire(requests) };
-    this.world.network.send(stream.id, 0, message, this.world.now);
+    ]);
   }
 
   private requests(count: number, asked: Partial<Request> & Pick<Request, 'kind'>): Request[] {

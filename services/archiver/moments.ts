@@ -20,6 +20,12 @@ interface Life {
   readonly newest: SeriesEnd | null;
 }
 
+const NO_KEYS: KeyConsumer<never> = {
+  convert: () => null,
+  begin: () => undefined,
+  add: () => undefined,
+};
+
 /** Returns the lives, sorted by the times of their ends. */
 export function* listLives(archive: Archive): Steps<Life[]> {
   const lives: Life[] = [];
@@ -73,14 +79,15 @@ export function* readChangesAfter(
   onChange: (change: Pair) => void,
   ownLife: string | null = null,
 ): Steps<number> {
-  const noKeys = { convert: () => null, begin: () => undefined, add: () => undefined };
   let reached = revision;
   for (const series of chooseLife(archive, yield* listLives(archive), ownLife).allSeries) {
     const base = yield* catching(Unusable, archive.readHeader(series, BASE_FILE));
     if (base instanceof Unusable || base.revision > reached) continue;
     if (yield* endsBefore(archive, series, { kind: 'revision', revision: reached + 1 })) continue;
+    if ((yield* catching(Unusable, verifyStart(archive, series, base))) instanceof Unusable)
+      continue;
     const after = reached;
-    const { at } = yield* new SeriesReader(archive, series, noKeys).readChanges(
+    const { at } = yield* new SeriesReader(archive, series, NO_KEYS).readChanges(
       NEWEST,
       (change) => {
         // Series can overlap.
@@ -90,6 +97,13 @@ export function* readChangesAfter(
     reached = Math.max(reached, at.revision);
   }
   return reached;
+}
+
+/** Throws `Unusable` unless the changes of the series really begin at `base`, which is only what a header says. */
+function* verifyStart(archive: Archive, series: Series, base: Position): Steps<void> {
+  const reader = new SeriesReader(archive, series, NO_KEYS);
+  yield* reader.readChanges({ kind: 'revision', revision: base.revision + 1 });
+  yield* reader.readBase();
 }
 
 function chooseLife(archive: Archive, lives: readonly Life[], ownLife: string | null): Life {

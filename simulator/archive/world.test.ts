@@ -41,6 +41,14 @@ function restored(moment = NEWEST, life: string | null = null): number | string 
 
 const restoredAt = (timeMs: number) => restored({ kind: 'time', timeMs });
 
+function readAfter(revision: number): { read: number[]; reached: number } {
+  const read: number[] = [];
+  const reached = world.store.read(null, (archive) =>
+    readChangesAfter(archive, revision, ({ modRevision }) => read.push(modRevision)),
+  );
+  return { read, reached };
+}
+
 function flipBit(name: string): void {
   const data = world.store.files.get(name) ?? new Uint8Array();
   world.store.files.set(
@@ -75,16 +83,17 @@ test.each([
 test('the changes after a revision come from all series, and end at a gap', () => {
   start({ filesMax: 2 });
   writeFor(4);
-  const readAfter = (revision: number) => {
-    const read: number[] = [];
-    const reached = world.store.read(null, (archive) =>
-      readChangesAfter(archive, revision, ({ modRevision }) => read.push(modRevision)),
-    );
-    return { read, reached };
-  };
   expect(readAfter(2)).toEqual({ read: [3, 4, 5, 6, 7, 8], reached: 8 });
   world.store.files.delete(nameOf(2, 2));
   expect(readAfter(2)).toEqual({ read: [3, 4], reached: 4 });
+});
+
+test('a wrong file in the place of a base does not hide a gap in the changes', () => {
+  start({ filesMax: 2 });
+  writeFor(4);
+  for (const file of [0, 1, 2]) world.store.files.delete(nameOf(1, file));
+  addBase(2, 1, '2001-01-01T00:00:00.000Z');
+  expect(readAfter(1)).toEqual({ read: [], reached: 1 });
 });
 
 test('a store that loses every file gets only as many bases as the budget allows', () => {

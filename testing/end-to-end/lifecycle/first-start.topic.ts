@@ -29,7 +29,9 @@ describe('the first start', () => {
     );
     const correct = changeSettings(cy, { NODES: withoutBob.join() });
     await cluster.startAll();
-    await until('it says what to do', () => logOf(cy).includes('correct its settings and restart it'));
+    await until('it says what to do', () =>
+      logOf(cy).includes('correct its settings and restart it'),
+    );
     await until('the others wait', () =>
       logOf(cluster.node('ada')).includes('has no data, and waits'),
     );

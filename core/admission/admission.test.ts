@@ -9,7 +9,7 @@ import {
   type Request,
 } from '../envelope/frames.js';
 import { Admission } from './admission.js';
-import { REQUEST_BYTES_MIN, SHARE_BYTES } from './fair-queue.js';
+import { ABANDONED_REQUEST_MS, REQUEST_BYTES_MIN, SHARE_BYTES } from './fair-queue.js';
 import { StreamAdmission } from './stream-admission.js';
 
 const MIB = 2 ** 20;
@@ -23,7 +23,17 @@ class Server {
   now = 0;
   readonly #roundEnds: (() => void)[] = [];
   readonly #admission = new Admission(32 * MIB, (done) => this.#roundEnds.push(done));
+  #timers: { at: number; run: () => void }[] = [];
   #connections = 0;
+
+  /** Lets time pass, and then ends the round. */
+  wait(ms: number): void {
+    this.now += ms;
+    const due = this.#timers.filter(({ at }) => at <= this.now);
+    this.#timers = this.#timers.filter(({ at }) => at > this.now);
+    for (const { run } of due) run();
+    this.endRound();
+  }
 
   endRound(): void {
     for (const done of this.#roundEnds.splice(0)) done();
@@ -42,11 +52,14 @@ class Server {
   connect(caller: Caller, isProxy = false) {
     const seen = { admitted: [] as Request[], refused: [] as Reply[], abuses: [] as string[] };
     const batchSizes: number[] = [];
+    const endedAt: number[] = [];
     const session = new StreamAdmission(
       this.#admission,
       { connection: String(this.#connections++), isProxy },
       {
         now: () => this.now,
+        after: (ms, run) => this.#timers.push({ at: this.now + ms, run }),
+        onEnded: () => endedAt.push(this.now),
         admit: (frames) => {
           seen.admitted.push(...frames);
           batchSizes.push(frames.length);
@@ -73,7 +86,7 @@ class Server {
       this.endRound();
       return replies.length;
     };
-    return { ...seen, batchSizes, session, send, answer };
+    return { ...seen, batchSizes, endedAt, session, send, answer };
   }
 }
 
@@ -148,7 +161,7 @@ describe('the fair queue', () => {
     for (const client of clients) client.send(SHARE, fields);
     const count = clients.flatMap(({ admitted }) => admitted).length;
     for (const client of clients) client.session.close();
-    server.endRound();
+    server.wait(ABANDONED_REQUEST_MS);
     return count;
   }
 
@@ -212,6 +225,49 @@ describe('the fair queue', () => {
     const proxy = server.connect(STRANGER, true);
     proxy.send(5_000);
     expect(proxy.admitted).toHaveLength(5_000);
+  });
+});
+
+describe('a client that hangs up', () => {
+  /** One connection sends more than a share and hangs up. The next connection of its address sends a share. */
+  function reconnect() {
+    const [first, next] = [server.connect(USER), server.connect(USER)];
+    first.send(SHARE + 10);
+    const begun = first.admitted.splice(0);
+    first.session.close();
+    next.send(SHARE);
+    server.wait(0);
+    return { first, begun, next };
+  }
+
+  test('gets no new share until its requests in progress are answered', () => {
+    const { first, begun, next } = reconnect();
+    expect(first.admitted).toEqual(begun.map(({ id }) => emptyRequest(id, RequestKind.cancel)));
+    server.wait(100);
+    expect([next.admitted, first.endedAt]).toEqual([[], []]);
+    first.answer();
+    server.wait(0);
+    expect([first.admitted.length, next.admitted.length]).toEqual([0, SHARE]);
+    server.wait(ABANDONED_REQUEST_MS);
+    expect(first.endedAt).toEqual([100]);
+  });
+
+  test('gets its share back after 5 s, if its requests are never answered', () => {
+    const { first, next } = reconnect();
+    server.wait(ABANDONED_REQUEST_MS - 1);
+    expect(next.admitted).toEqual([]);
+    server.wait(1);
+    expect(next.admitted).toHaveLength(SHARE);
+    expect(first.endedAt).toEqual([ABANDONED_REQUEST_MS]);
+  });
+
+  test('is forgotten at once if none of its requests was passed on', () => {
+    const client = server.connect(USER);
+    // The abuse ends the message before its first request is passed on.
+    client.send(2_000, { id: 1 });
+    client.session.close();
+    expect([client.abuses.length, client.admitted]).toEqual([1, []]);
+    expect(client.endedAt).toEqual([0]);
   });
 });
 

@@ -3,8 +3,9 @@
  * request has a known kind, an id of its own and a checked size, and each credit or cancellation belongs to an open
  * call.
  *
- * A request keeps its place in the fair queue until its first reply. Credits, cancellations and pings never wait. These
- * control frames are counted: a client that sends more control frames than its calls justify loses its connection.
+ * A request keeps its place in the fair queue until its first reply, also if its client has hung up. Credits,
+ * cancellations and pings never wait. These control frames are counted: a client that sends more control frames than
+ * its calls justify loses its connection.
  */
 import { METHODS, methodWithNumber } from '../api/methods.js';
 import { TokenBucket } from '../collections/token-bucket.js';
@@ -13,6 +14,7 @@ import {
   awaitsReply,
   copyRequest,
   countedRequestBytes,
+  emptyRequest,
   failure,
   Outcome,
   RequestKind,
@@ -20,17 +22,21 @@ import {
   type Request,
 } from '../envelope/frames.js';
 import { asAdmitted, laneOfKind, type Admission, type Admitted } from './admission.js';
-import type { Ticket } from './fair-queue.js';
+import { ABANDONED_REQUEST_MS, type Ticket } from './fair-queue.js';
 
 export interface StreamAdmissionPorts {
   /** The time in ms, from any monotonic clock. */
   now(): number;
+  /** Calls `run` in a later event, after `ms`. */
+  after(ms: number, run: () => void): void;
   /** Passes frames on. Their replies must come to `onReplies`. */
   admit(frames: Admitted<readonly Request[]>): void;
   /** Answers a request that was not passed on. This reply must not come to `onReplies`. */
   refuse(reply: Reply): void;
   /** Closes the connection, and with it this admission. */
   onAbuse(reason: string): void;
+  /** Called once after `close`. The node or the router can now drop what it has left of the connection. */
+  onEnded(): void;
 }
 
 export interface StreamSender {
@@ -83,6 +89,8 @@ export class StreamAdmission {
   #explainedFrames = 0;
   #waitingCount = 0;
   #lacksLogin = false;
+  /** While `closing`, the client is gone, but some of its requests are still in progress. */
+  #state: 'open' | 'closing' | 'ended' = 'open';
   /** The frames that will be passed on together. */
   #batch: Request[] = [];
 
@@ -138,11 +146,37 @@ export class StreamAdmission {
       else if (call !== undefined) this.#streaming.add(id);
       if (more) this.#explainFrames();
     }
+    if (this.#state === 'closing' && this.#unanswered.size === 0)
+      this.#ports.after(0, () => this.#end());
   }
 
+  /**
+   * Call this method when the connection has closed. It drops the requests that were not passed on, and cancels the
+   * others. Replies must still come to `onReplies` until `onEnded`, because a write may be too far on its way to be
+   * cancelled.
+   */
   close(): void {
-    this.#batch = [];
+    const unsent = this.#batch.splice(0).filter(({ kind }) => awaitsReply(kind));
+    const unsentIds = new Set(unsent.map(({ id }) => id));
+    for (const [id, call] of this.#unanswered) {
+      const isInProgress = call.ticket?.isWaiting === false && !unsentIds.has(id);
+      if (isInProgress) this.#batch.push(emptyRequest(id, RequestKind.cancel));
+      else this.#markAnswered(id, call);
+    }
+    if (this.#unanswered.size === 0) {
+      this.#end();
+      return;
+    }
+    this.#state = 'closing';
+    this.#ports.after(ABANDONED_REQUEST_MS, () => this.#end());
+    this.#flush();
+  }
+
+  #end(): void {
+    if (this.#state === 'ended') return;
+    this.#state = 'ended';
     for (const [id, call] of this.#unanswered) this.#markAnswered(id, call);
+    this.#ports.onEnded();
   }
 
   /** Opens a call, or refuses it. Returns false if the frame must be counted. */

@@ -11,14 +11,14 @@ function newFollower(seed = 5) {
   const ids: number[] = [];
   const replies = new Replies(1, { report: () => undefined } as unknown as Ports);
   const forwarding = new Forwarding(
-    { name: 'ada', seed, readTimeoutMs: 1_000 },
+    { name: 'ada', seed, readTimeoutMs: 30_000 },
     { send: (_, message) => message.type === 'forward-request' && ids.push(message.id) > 0 },
     replies,
   );
-  const forward = (connection = CLIENT, leader: NodeId | null = LEADER): boolean =>
+  const forward = (connection = CLIENT, leader: NodeId | null = LEADER, timeoutMs = 0): boolean =>
     forwarding.forward(
       { connection, id: 1, session: 3, sequence: 1 },
-      emptyRequest(1, RequestKind.write),
+      { ...emptyRequest(1, RequestKind.write), timeoutMs },
       leader,
       0,
     );
@@ -45,11 +45,15 @@ test('nothing is forwarded without a leader, or a second time', () => {
   ]);
 });
 
-test('the outcome is unknown when the timeout has passed', () => {
+test.each([
+  ['the default timeout', 0, 30_000],
+  ["the client's timeout", 8_000, 8_000],
+  ['5 s at least, so that short timeouts do not multiply a share', 1, 5_000],
+])('the outcome is unknown after %s', (_, timeoutMs, waitMs) => {
   const { forwarding, forward, answers } = newFollower();
-  forward();
-  forwarding.expire(999);
+  forward(CLIENT, LEADER, timeoutMs);
+  forwarding.expire(waitMs - 1);
   expect(answers()).toEqual([]);
-  forwarding.expire(1_000);
+  forwarding.expire(waitMs);
   expect([answers(), forwarding.size]).toMatchObject([[{ outcome: Outcome.unknown }], 0]);
 });

@@ -5,6 +5,7 @@
  * A follower never retries. If a reply may be lost, the client gets the outcome `unknown`. The client then retries with
  * the same session and sequence number, and the cluster deduplicates the write.
  */
+import { ABANDONED_REQUEST_MS } from '#core/admission/fair-queue.js';
 import type { NodeId } from '#core/raft/index.js';
 import { effectiveTimeoutMs, type Reply, type Request } from '#core/envelope/frames.js';
 import { forwarderOf, type ConnectionId, type Network } from '#services/node/ports.js';
@@ -65,7 +66,10 @@ export class Forwarding {
       this.#replies.notDone(origin, 'no-leader', message);
       return false;
     }
-    const expiresAt = now + effectiveTimeoutMs(request, readTimeoutMs);
+    // An answer frees the request's place in the fair queue, so a very short timeout must not cause one. The leader
+    // gets the client's timeout unchanged.
+    const waitMs = Math.max(effectiveTimeoutMs(request, readTimeoutMs), ABANDONED_REQUEST_MS);
+    const expiresAt = now + waitMs;
     this.#pending.set(this.#nextId++, { origin, to: leader, expiresAt });
     return true;
   }

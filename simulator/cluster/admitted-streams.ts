@@ -11,10 +11,12 @@ const COSTLY_REQUEST_BYTES = SHARE_BYTES / 8;
 
 interface Host {
   now(): number;
-  /** Calls `done` after the current event. */
-  soon(done: () => void): void;
+  /** Calls `run` in a later event, after `ms`. */
+  after(ms: number, run: () => void): void;
   admit(connection: number, requests: Admitted<readonly Request[]>, isProxy: boolean): void;
   send(connection: number, replies: readonly Reply[]): void;
+  /** Tells the node or the router that a connection has closed. */
+  closed(connection: number): void;
 }
 
 export class AdmittedStreams {
@@ -26,7 +28,7 @@ export class AdmittedStreams {
     hasSmallShare = false,
   ) {
     const bytesMin = hasSmallShare ? COSTLY_REQUEST_BYTES : undefined;
-    this.admission = new Admission(REQUEST_BYTES_CEILING, (done) => host.soon(done), bytesMin);
+    this.admission = new Admission(REQUEST_BYTES_CEILING, (done) => host.after(0, done), bytesMin);
   }
 
   receive(connection: number, frames: readonly Request[], isProxy = false): void {
@@ -37,6 +39,7 @@ export class AdmittedStreams {
         { connection: String(connection), isProxy },
         {
           now: () => this.host.now(),
+          after: (ms, run) => this.host.after(ms, run),
           admit: (requests) => this.host.admit(connection, requests, isProxy),
           refuse: (reply) => this.host.send(connection, [reply]),
           onAbuse: (reason) => {
@@ -45,6 +48,7 @@ export class AdmittedStreams {
               `an honest client loses its connection: ${reason}`,
             );
           },
+          onEnded: () => this.end(connection),
         },
       );
     this.streams.set(connection, stream);
@@ -57,7 +61,13 @@ export class AdmittedStreams {
   }
 
   close(connection: number): void {
-    this.streams.get(connection)?.close();
+    const stream = this.streams.get(connection);
+    if (stream === undefined) this.end(connection);
+    else stream.close();
+  }
+
+  private end(connection: number): void {
     this.streams.delete(connection);
+    this.host.closed(connection);
   }
 }

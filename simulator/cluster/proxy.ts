@@ -155,7 +155,8 @@ export class SimulatedProxy extends Process {
     return new AdmittedStreams(
       {
         now: () => this.clock,
-        soon: (done) => this.after(0, done),
+        after: (ms, run) => this.after(ms, run),
+        closed: (connection) => this.handle({ type: 'client-closed', connection }),
         admit: (connection, requests) =>
           this.handle({ type: 'client-requests', connection, requests }),
         send: (connection, replies) =>
@@ -263,9 +264,7 @@ export class SimulatedProxy extends Process {
 
   private ended(stream: Stream<WireMessage>, side: Side): void {
     if (side === 1) {
-      if (!this.clients.delete(stream.id)) return;
-      this.streams?.close(stream.id);
-      this.handle({ type: 'client-closed', connection: stream.id });
+      if (this.clients.delete(stream.id)) this.streams?.close(stream.id);
       return;
     }
     const link = this.linkOf(stream);

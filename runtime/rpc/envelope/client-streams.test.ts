@@ -1,6 +1,12 @@
 import { Journal } from '../transport/testing/journal.js';
 import { PeerKind } from '#proto/generated/relevo/v1/envelope.js';
-import { emptyRequest, RequestKind, type Request } from '#core/envelope/frames.js';
+import {
+  emptyReply,
+  emptyRequest,
+  Outcome,
+  RequestKind,
+  type Request,
+} from '#core/envelope/frames.js';
 import { SERVER_OPTIONS, FLOOD_LIMITS } from '../server/port-options.js';
 import { GrpcServer } from '../server/grpc-server.js';
 import { ClientStreams, type ClientEvents } from './client-streams.js';
@@ -22,7 +28,7 @@ async function connect(as: PeerKind, overrides: Partial<ClientEvents> = {}) {
   });
   closeLater(() => server.forceShutdown());
   const passed = new Journal<Request>();
-  new ClientStreams(server, {
+  const streams = new ClientStreams(server, {
     welcome: () => WELCOME,
     proxies: 'proxy',
     closed: () => undefined,
@@ -31,7 +37,7 @@ async function connect(as: PeerKind, overrides: Partial<ClientEvents> = {}) {
     ...overrides,
   });
   const port = await server.listen('127.0.0.1', 0);
-  return { ...dial(`127.0.0.1:${port}`, { ...GREETING, kind: as }), server, passed };
+  return { ...dial(`127.0.0.1:${port}`, { ...GREETING, kind: as }), server, streams, passed };
 }
 
 async function received(requests: Request[], as: PeerKind, proxies: Sender): Promise<Request[]> {
@@ -78,6 +84,24 @@ test.each([
   session.send(Array.from({ length }, () => emptyRequest(0, RequestKind.cancel)));
   expect(JSON.stringify(await lost())).toContain(reason);
   expect(await passed.until(() => true)).toEqual([]);
+});
+
+test('the process learns of a hang-up as a cancellation, and forgets the connection after its answer', async () => {
+  const [opened, closed] = [new Journal<number>(), new Journal<number>()];
+  const { session, streams, passed } = await connect(CLIENT, {
+    opened: (id) => opened.add(id),
+    closed: (id) => closed.add(id),
+  });
+  session.send([requestOf(1, new Uint8Array())]);
+  await passed.until((all) => all.length === 1);
+  session.close();
+  const [, cancellation] = await passed.until((all) => all.length === 2);
+  expect(cancellation).toEqual(emptyRequest(1, RequestKind.cancel));
+  expect(await closed.until(() => true)).toEqual([]);
+  const [id = 0] = await opened.until(() => true);
+  streams.reply(id, [emptyReply(1, Outcome.ok)]);
+  expect(await closed.until((all) => all.length > 0)).toEqual([id]);
+  expect(streams.size).toBe(0);
 });
 
 test('while the process handles no events, one message is counted and the others stay unread', async () => {

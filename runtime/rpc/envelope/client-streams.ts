@@ -43,6 +43,7 @@ export interface ClientEvents extends Pick<EnvelopeHandler, 'welcome'> {
   ): void;
   /** Returns false while the process handles no events. The streams are then paused. */
   isReady?(): boolean;
+  /** The connection has closed, and none of its requests has a place in the fair queue any more. */
   closed(connectionId: number): void;
   /** How far to trust a caller that claims to be a proxy. With TLS, the server has already verified that claim. */
   readonly proxies: Sender;
@@ -94,11 +95,8 @@ export class ClientStreams {
       },
       closed: ({ id }) => {
         const stream = this.#streams.get(id);
-        this.#streams.delete(id);
         stream?.held.splice(0);
         stream?.admission.close();
-        stream?.memory.release();
-        events.closed(id);
       },
     });
   }
@@ -143,6 +141,7 @@ export class ClientStreams {
       connection.end({ code: status.RESOURCE_EXHAUSTED, details });
     const ports: StreamAdmissionPorts = {
       now: () => performance.now(),
+      after: (ms, run) => setTimeout(run, ms).unref(),
       // This may run in a timer, outside the guard of the stream.
       admit: (requests) => {
         try {
@@ -155,6 +154,11 @@ export class ClientStreams {
       onAbuse: (reason) => {
         end(reason);
         server.closeConnection(peer, reason);
+      },
+      onEnded: () => {
+        this.#streams.delete(id);
+        stream.memory.release();
+        events.closed(id);
       },
     };
     const stream: ClientStream = {

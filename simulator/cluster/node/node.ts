@@ -367,7 +367,8 @@ export class SimulatedNode extends Process implements PeersOwner {
     return new AdmittedStreams(
       {
         now: () => this.clock,
-        soon: (done) => this.after(0, done),
+        after: (ms, run) => this.after(ms, run),
+        closed: (connection) => this.step({ type: 'connection-closed', connection }),
         admit: (connection, requests, isProxy) =>
           this.step({ type: 'requests', connection, isProxy, requests }),
         send: (connection, replies) =>
@@ -421,9 +422,7 @@ export class SimulatedNode extends Process implements PeersOwner {
 
   private clientStreamEnded(stream: Stream<WireMessage>): void {
     const connection = this.clientStreams.ended(stream);
-    if (connection === null) return;
-    this.streams?.close(connection);
-    this.step({ type: 'connection-closed', connection });
+    if (connection !== null) this.streams?.close(connection);
   }
 
   private requestsReceived(stream: Stream<WireMessage>, messages: readonly WireMessage[]): void {

@@ -73,7 +73,8 @@ class ReplicaHarness {
   readonly #tasks: (() => void)[] = [];
   readonly streams = new AdmittedStreams({
     now: () => this.#now,
-    soon: (done) => this.#tasks.push(done),
+    after: (_, run) => this.#tasks.push(run),
+    closed: (connection) => this.handle({ type: 'connection-closed', connection }),
     admit: (connection, requests) => this.handle({ type: 'requests', connection, requests }),
     send: (connection, replies) => {
       holds(connection === CONNECTION || connection < 0, () => `answers ${connection}`);

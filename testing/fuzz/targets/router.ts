@@ -73,7 +73,8 @@ class RouterHarness {
   readonly #newest = new Map<number, number>();
   readonly #streams = new AdmittedStreams({
     now: () => this.now,
-    soon: (done) => this.#tasks.push(done),
+    after: (_, run) => this.#tasks.push(run),
+    closed: (connection) => this.handle({ type: 'client-closed', connection }),
     admit: (connection, requests) => this.handle({ type: 'client-requests', connection, requests }),
     send: (client, replies) => {
       bytesOfAll(encodeReplies, replies);

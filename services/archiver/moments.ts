@@ -66,7 +66,8 @@ export function* readMoment<Item>(
     }
   }
   const beginning = nextBase === null ? '' : describePosition(nextBase);
-  throw refusal ?? missingMoment(archive, moment, `it begins at revision ${beginning}`);
+  const why = `it begins at revision ${beginning}. Give that revision, or a later moment`;
+  throw refusal ?? missingMoment(archive, moment, why);
 }
 
 /**

@@ -16,8 +16,9 @@ export const SHARE_BYTES = 4 * 1024 * 1024;
 /** A request counts with at least this size, so a share has room for 1,024 small requests. */
 export const REQUEST_BYTES_MIN = 4 * 1024;
 /**
- * The work for a request goes on when its client hangs up or times out. So such a request keeps its place until it is
- * answered, or until this time has passed. Otherwise a client could get a new share as often as it likes.
+ * The work for a write goes on when its client has given up. So a request keeps its place for up to this time after a
+ * hang-up, and a follower waits at least this long for the leader. Otherwise a client could get a new share as often as
+ * it likes.
  */
 export const ABANDONED_REQUEST_MS = 5_000;
 

@@ -66,8 +66,8 @@ export class Forwarding {
       this.#replies.notDone(origin, 'no-leader', message);
       return false;
     }
-    // An answer frees the request's place in the fair queue, so a very short timeout must not cause one. The leader
-    // gets the client's timeout unchanged.
+    // An early `unknown` would free the request's place in the fair queue while the leader still works on it. A client
+    // with a shorter timeout has a timer of its own.
     const waitMs = Math.max(effectiveTimeoutMs(request, readTimeoutMs), ABANDONED_REQUEST_MS);
     const expiresAt = now + waitMs;
     this.#pending.set(this.#nextId++, { origin, to: leader, expiresAt });

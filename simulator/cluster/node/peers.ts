@@ -137,9 +137,11 @@ export class NodePeers {
       this.links.ended(stream, refused);
       return;
     }
+    const peer = this.incoming.get(stream.id);
     this.incoming.delete(stream.id);
-    const peer = this.links.idOf(stream.ends[0]);
-    if (peer !== null) this.owner.step({ type: 'peer-broken', peer });
+    // As in `servePeers`, the late end of a stream is not reported if the peer has opened another one meanwhile.
+    if (peer !== undefined && ![...this.incoming.values()].includes(peer))
+      this.owner.step({ type: 'peer-broken', peer });
   }
 
   received({ greeting }: Stream<WireMessage>, messages: readonly WireMessage[]): void {

@@ -235,7 +235,7 @@ export class SimulatedProxy extends Process {
     if (this.router === null) return;
     this.readChecks.at(-1)?.recordEvent(event);
     this.router.handle(event, this.clock);
-    checkRouting(this.name, this.router.work);
+    checkRouting(this.name, this.router.work, event.type === 'client-requests');
   }
 
   private send(stream: number, side: Side, message: WireMessage): void {

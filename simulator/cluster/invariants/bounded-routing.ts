@@ -2,6 +2,7 @@
  * One event of a proxy handles a bounded number of requests and bytes: those that arrived, which are limited, and a
  * small part of the queue.
  */
+import { SHARE_BYTES } from '#core/admission/fair-queue.js';
 import { WINDOW_REQUESTS } from '#core/api/sizes.js';
 import { type Router } from '../state-machines.js';
 import { MESSAGE_BYTES_MAX } from '../node/streams.js';
@@ -15,8 +16,14 @@ export const QUEUE_REQUESTS_AT_ONCE = 50;
 const OTHERS_MAX = 150;
 /** One message, which counts when it arrives and again when it is passed on, and as much from the queue. */
 const BYTES_MAX = 3 * MESSAGE_BYTES_MAX;
+/** Requests that have waited in the fair queue arrive together: a share, which its last request may exceed. */
+const ADMITTED_BYTES_MAX = BYTES_MAX + 2 * SHARE_BYTES;
 
-export function checkRouting(name: string, { received, sent, bytes }: Work): void {
+export function checkRouting(
+  name: string,
+  { received, sent, bytes }: Work,
+  isFromClient = false,
+): void {
   const check = (count: number, what: string, max: number): void => {
     if (count <= max) return;
     const text = `${name} ${what} in one event: ${String(count)}, the most is ${String(max)}`;
@@ -24,5 +31,5 @@ export function checkRouting(name: string, { received, sent, bytes }: Work): voi
   };
   check(received, 'received requests or answers', WINDOW_REQUESTS);
   check(sent, 'sent requests and answers', received + OTHERS_MAX);
-  check(bytes, 'handled bytes', BYTES_MAX);
+  check(bytes, 'handled bytes', isFromClient ? ADMITTED_BYTES_MAX : BYTES_MAX);
 }

@@ -1,4 +1,5 @@
 /** Plants limits for one event that are too high. The simulator must find that, and name the kind of work. */
+import { SHARE_BYTES } from '#core/admission/fair-queue.js';
 import { productionRules } from '#core/kv/index.js';
 import { run, type PlanOverrides } from '../index.js';
 import { Replica } from '../state-machines.js';
@@ -61,4 +62,13 @@ test('a proxy that sends too much of its queue is found', () => {
     'proxy1 sent requests and answers in one event: 154, the most is 153',
   );
   expect(() => checkRouting('proxy1', { ...work, bytes: 2 ** 22 })).toThrow('handled bytes');
+});
+
+test('a proxy may take a share of the fair queue in one event, but not two shares', () => {
+  // Each byte counts when it arrives, and again when it is passed on.
+  const work = { received: 3, sent: 3, bytes: 2 * SHARE_BYTES };
+  expect(() => checkRouting('proxy1', work, true)).not.toThrow();
+  expect(() => checkRouting('proxy1', { ...work, bytes: 4 * SHARE_BYTES }, true)).toThrow(
+    'handled bytes',
+  );
 });

@@ -23,7 +23,7 @@ import type { ApiCall, Cluster, Handlers, Responses, UnaryHandler } from './hand
 import { CallSignal } from './open-call.js';
 import { runInTurn } from './queueing.js';
 import type { Admission } from '#core/admission/admission.js';
-import type { ClientMemory, MemoryOwner } from '#core/memory/client-memory.js';
+import type { ClientMemory, MemoryOwner, Reservation } from '#core/memory/client-memory.js';
 import { totalLength } from '#core/protobuf/index.js';
 import { LongMessage, type EncodedMessage } from '#runtime/rpc/transport/encoded-message.js';
 
@@ -33,6 +33,13 @@ type Backend = Pick<Cluster, 'send' | 'watch'>;
 
 /** The estimated memory of a machine's request, besides the encoded and the decoded form of its message. */
 const REQUEST_OVERHEAD_BYTES = 2 * 1024;
+/**
+ * A lock or an election keeps copies of its request while it waits: the decoded name, the keys that it makes of the
+ * name, and its next request. The port counts only the original.
+ */
+const REQUEST_COPIES = 6;
+/** The memory of the call itself covers the copies of a request up to this length. */
+const SMALL_REQUEST_BYTES_MAX = 1024;
 /** An observer keeps the first and the newest value of its leader, and the response. */
 const OBSERVED_VALUE_COPIES = 3;
 
@@ -156,6 +163,7 @@ class RunningCall implements CallPorts {
   readonly #watches = new Map<number, OpenWatch>();
   readonly #ended: Promise<void>;
   #settle: (error: Error | null) => void = () => undefined;
+  #copies: Reservation | null = null;
   #openRequestCount = 0;
   #hasSentDetached = false;
   #hasEnded = false;
@@ -186,6 +194,8 @@ class RunningCall implements CallPorts {
   run(requests: AsyncIterable<Uint8Array> | Uint8Array): Promise<void> {
     const { signal } = this.#call;
     if (signal.aborted) return Promise.reject(apiError('cancelled'));
+    if (requests instanceof Uint8Array && !this.#reserveCopiesOf(requests))
+      return Promise.reject(apiError('overloaded'));
     signal.addEventListener('abort', () => {
       if (!this.#hasEnded) this.#handle({ type: 'cancelled' });
     });
@@ -212,6 +222,7 @@ class RunningCall implements CallPorts {
 
   readonly end: CallPorts['end'] = (failure) => {
     this.#hasEnded = true;
+    this.#copies?.release();
     for (const id of this.#watches.keys()) this.cancel(id);
     this.#settle(failure && new RelevoError(failure.code, failure.outcome, failure.message));
   };
@@ -263,6 +274,13 @@ class RunningCall implements CallPorts {
   cancel(id: number): void {
     this.#watches.get(id)?.cancel();
     this.#watches.delete(id);
+  }
+
+  /** Counts the copies of the call's only request until the call ends. Returns false if they do not fit. */
+  #reserveCopiesOf({ length }: Uint8Array): boolean {
+    if (length <= SMALL_REQUEST_BYTES_MAX) return true;
+    this.#copies = this.#pool.open(this.#call.caller, 'waiting');
+    return this.#copies.tryGrow(REQUEST_COPIES * length);
   }
 
   async #readRequests(requests: AsyncIterable<Uint8Array>): Promise<void> {

@@ -25,7 +25,7 @@ test('the copies of large requests count while their calls wait, and a small Unl
     const call = new OpenCall({ address: 'a', connection: 'a:1' }, Infinity, []);
     return handlers.Unlock(encode(UnlockRequest, { key }), call).then(
       () => 'ok',
-      ({ code }: { code: string }) => code,
+      (error: unknown) => (error as { code: string }).code,
     );
   };
   const large = 'k'.repeat(500_000);

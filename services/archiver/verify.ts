@@ -55,7 +55,7 @@ export function* verifyLife(archive: Archive, allSeries: readonly Series[]): Ste
     result.files += files.length;
     for (const { bytes } of files) result.bytes += bytes;
   }
-  result.spans.push(...joinSpans(intact));
+  for (const span of joinSpans(intact)) result.spans.push(span);
   return result;
 }
 

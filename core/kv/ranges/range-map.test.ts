@@ -36,3 +36,10 @@ test('the last prefixes reach to the end of all keys', () => {
   expect(map.containing('\xff\x01').sort()).toEqual(['all', '\xff'].sort());
   expect(map.containing('b')).toEqual(['all']);
 });
+
+test('finds more values of one prefix than a call can have arguments', () => {
+  const map = new RangeMap<number>();
+  for (let value = 0; value < 200_000; value++) map.add({ key: 'a/', end: 'a0' }, value);
+
+  expect(map.containing('a/1').length).toBe(200_000);
+});

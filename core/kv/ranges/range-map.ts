@@ -41,7 +41,8 @@ export class RangeMap<Value> {
     for (const length of this.#lengths.keys()) {
       if (length > key.length) continue;
       const values = this.#prefixes.get(key.slice(0, length));
-      if (values !== undefined) found.push(...values);
+      // Clients decide the number of values, and `push(...values)` overflows the stack at about 120,000.
+      if (values !== undefined) for (const value of values) found.push(value);
     }
     for (const [value, range] of this.#otherRanges) if (inRange(key, range)) found.push(value);
     return found;

@@ -271,7 +271,8 @@ export class LogScanner {
     pieces.push(piece);
     const added = entries.splice(entries.length - piece.starts.length + 1);
     const isLong = entries.length >= COMPLETE_ENTRIES_MAX && added.length >= OMITTING_LINES_MIN;
-    if (isLong && this.#isReadEarly) entries.push(...omitCommands(added, piece, this.#isReadEarly));
+    if (isLong && this.#isReadEarly)
+      for (const entry of omitCommands(added, piece, this.#isReadEarly)) entries.push(entry);
     else for (const entry of added) entries.push(withLazyText(entry, piece));
   }
 

@@ -105,7 +105,7 @@ export function readDotEnv(
     strictness === 'any'
       ? CLIENT_NAMES.flatMap(variableNames).includes(name)
       : !isShared || (ALL_NAMES.includes(name) && !isIgnored(name));
-  problems.push(...findInvalidLines(text, file, isForRelevo));
+  for (const problem of findInvalidLines(text, file, isForRelevo)) problems.push(problem);
   // The loop above misses the name __proto__, because it never becomes a key of the parsed object.
   if (strictness === 'ours' && PROTO_LINE.test(text)) {
     const expected = 'no setting has this name; remove the line';

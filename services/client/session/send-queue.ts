@@ -66,7 +66,7 @@ export class SendQueue {
 
   resend(calls: readonly PendingCall[]): void {
     if (calls.length === 0) return;
-    this.#retries.push(...calls);
+    for (const call of calls) this.#retries.push(call);
     this.#retries.sort(byArrival);
   }
 

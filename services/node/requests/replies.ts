@@ -7,6 +7,7 @@
  * `unknown`.
  */
 import { isAnswerMissing } from '#core/api/errors.js';
+import { concatenate } from '#core/collections/concatenate.js';
 import {
   BYTES_OF_UNIT,
   encodeResponse,
@@ -197,7 +198,7 @@ export class Replies {
     const response = encode(WatchResponse, watchResponse(result));
     // Concatenated protobuf messages decode as one message, so this appends Relevo's own field to etcd's response.
     const payload = isFirst
-      ? Uint8Array.of(...response, ...encode(WatchDetails, { newestRevision }))
+      ? concatenate([response, encode(WatchDetails, { newestRevision })])
       : response;
     const encodedPosition =
       position === null ? null : encodePosition(positionOfWatch(position), seen);

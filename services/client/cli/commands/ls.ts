@@ -77,7 +77,7 @@ async function reportPairs(
     listed += pairs.length;
     revision = page.revision;
     if (page.servedBy !== undefined) nodes.add(page.servedBy);
-    if (print.format === 'json') collected.push(...pairs);
+    if (print.format === 'json') for (const pair of pairs) collected.push(pair);
     else if (print.format === 'ndjson') for (const pair of pairs) print.json(asJson(pair));
     else if (print.format === 'raw')
       for (const pair of pairs) reportRaw(invocation, pair, keysOnly);

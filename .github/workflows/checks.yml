@@ -1,6 +1,10 @@
-# The README's two commands on each system, and the checks of the sources. This workflow has not run yet.
-name: systems
-on: [push, pull_request, workflow_dispatch]
+# The README's two commands on each system, the checks of the sources, and the simulator. This workflow has not run yet.
+name: checks
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
 permissions:
   contents: read
 jobs:
@@ -38,5 +42,17 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - run: npm ci --ignore-scripts
       - run: npm run verify
+  simulator:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm run simulate -- --seeds 300
+      - run: npm run simulate -- --over-etcd --seeds 500
+      - run: npm run simulate -- --archive --seeds 150 --start 1000

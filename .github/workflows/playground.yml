@@ -1,0 +1,28 @@
+# Publishes the playground and the lessons on GitHub Pages, when the owner starts it. This workflow has not run yet.
+name: playground
+on: workflow_dispatch
+permissions:
+  contents: read
+  pages: write
+  id-token: write
+concurrency: pages
+jobs:
+  publish:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    environment:
+      name: github-pages
+      url: ${{ steps.deployment.outputs.page_url }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm run playground
+      - uses: actions/upload-pages-artifact@v4
+        with:
+          path: dist/playground
+      - id: deployment
+        uses: actions/deploy-pages@v4

@@ -8,7 +8,6 @@ export {
   observe,
   observeWrongSuspicion,
   ignoreBurst,
-  type Delays,
 } from './delays.js';
 export {
   clearSuspicion,

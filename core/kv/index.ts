@@ -16,15 +16,7 @@ export {
   type BackupTables,
   type RestorePlan,
 } from './snapshot/backup.js';
-export {
-  Auth,
-  isLoggedIn,
-  LOGIN_ENDED,
-  NO_LOGIN,
-  ROOT,
-  type RequestUser,
-  type User,
-} from './auth/auth.js';
+export { Auth, isLoggedIn, LOGIN_ENDED, NO_LOGIN, ROOT, type RequestUser } from './auth/auth.js';
 export type { Login, LoginTable } from './auth/login-table.js';
 export * from './auth/verifier.js';
 export { fromBase64, toBase64 } from './text/base64.js';

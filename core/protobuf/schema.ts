@@ -11,7 +11,15 @@ export type Int64 = number | bigint;
  * revisions or limits, so the decoder clamps them to ±(2^53 - 1).
  */
 export type ScalarKind =
-  'bytes' | 'string' | 'bool' | 'enum' | 'uint32' | 'int64' | 'uint64' | 'id' | 'unsignedId';
+  | 'bytes'
+  | 'string'
+  | 'bool'
+  | 'enum'
+  | 'uint32'
+  | 'int64'
+  | 'uint64'
+  | 'id'
+  | 'unsignedId';
 
 export interface Field {
   readonly number: number;

@@ -2,7 +2,7 @@
 export { bucketReading, type EventDurations } from './event-durations.js';
 export { addClientMemoryMetric, addMemoryMetrics, addProcessMetrics } from './process-metrics.js';
 export { loadIdentities, loadIdentity, chooseHttpIdentity } from './tls-identities.js';
-export { EventLoop, type StateMachine } from './event-loop.js';
+export { EventLoop } from './event-loop.js';
 export { watchReadiness } from './readiness.js';
 export { StartRefused } from './exit.js';
 export { runService, type RunningService, type ServiceTools } from './service.js';

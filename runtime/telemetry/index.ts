@@ -3,7 +3,6 @@ export { addEtcdServerMetrics, type DataSize, memberLabel } from './etcd-metrics
 export { addHealth, type SetServing } from './health.js';
 export {
   type HttpPort,
-  type HttpPortOptions,
   HTTP_CONNECTIONS,
   type KeepOpen,
   send,

@@ -8,7 +8,12 @@ const ITEMS_MAX = 100;
 const TEXT_MAX = 4_000;
 
 export type JsonValue =
-  string | number | boolean | null | JsonValue[] | { [name: string]: JsonValue };
+  | string
+  | number
+  | boolean
+  | null
+  | JsonValue[]
+  | { [name: string]: JsonValue };
 
 /**
  * An error becomes an object with name, message, code, stack and cause. Bytes become their count, because they may be

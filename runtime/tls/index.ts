@@ -1,5 +1,5 @@
 /** The public interface for using certificates: loading them, and deciding who may connect. `trust.ts` has the rules. */
-export { readMaterial, TlsProblem, type IdentityFiles, type Profile } from './files.js';
+export { readMaterial, TlsProblem, type Profile } from './files.js';
 export { callerNames, CLUSTER_SERVER_NAME, shareCaller, TlsGate } from './gate.js';
 export { TlsIdentity } from './identity.js';
 export { isLoopback, PLAINTEXT, checkPlaintextHosts, type Plaintext } from './plaintext.js';
@@ -11,9 +11,8 @@ export {
   nodeProfiles,
   proxyProfiles,
   type NodeProfiles,
-  type ProxyProfiles,
   type Role,
   type TlsSettings,
 } from './profiles.js';
-export { translateCipherSuites, TLS_VERSIONS, type Protocol } from './protocol.js';
+export { translateCipherSuites, TLS_VERSIONS } from './protocol.js';
 export { verifyNames, type CertificateNames } from './trust.js';

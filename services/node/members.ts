@@ -30,7 +30,8 @@ import { NODE_RULES, type NodeRules } from './rules.js';
 
 /** An entry of the log that records a data directory, or that removes members. */
 type MemberEntry = { readonly index: LogIndex } & (
-  { readonly node: NodeId; readonly storeId: string } | { readonly kept: readonly NodeId[] }
+  | { readonly node: NodeId; readonly storeId: string }
+  | { readonly kept: readonly NodeId[] }
 );
 
 /** What the greeting of a node says about its data directory. `storeId` is the id of that directory. */

@@ -77,7 +77,7 @@ import { CatchUpEvents } from './status/catch-up-events.js';
 import { EntryEvents } from './status/entry-events.js';
 import { buildState, buildStatus, type StatusView } from './status/status.js';
 
-export { describeReport, type ReportDescription } from './status/report-text.js';
+export { describeReport } from './status/report-text.js';
 export type { ReplicaConfig, ReplicaRules } from './replica-config.js';
 export { NODE_RULES, type NodeRules } from './rules.js';
 export type { RecoveredReplica } from './recovery.js';

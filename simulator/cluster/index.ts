@@ -1,12 +1,11 @@
 /** Simulates whole clusters. Each seed determines one run. */
 export { run, runPlan } from './run.js';
-export type { RunFailure, RunCounters, RunOptions, RunResult } from './run.js';
-export type { FaultKind, PlannedFault } from './faults/kinds.js';
+export type { RunOptions } from './run.js';
+export type { FaultKind } from './faults/kinds.js';
 export type { WorldRules } from './state-machines.js';
 export { drawPlan } from './draw-plan.js';
 export type { Plan, PlanOverrides } from './plan.js';
 export { shrink } from './shrink.js';
-export type { Shrunk, ShrinkOptions } from './shrink.js';
 export { complaintOf } from './experiments/one-fault.js';
 export { SOMETIMES } from './sometimes.js';
 export { Tally } from './tally.js';

@@ -7,4 +7,3 @@ export { boundOf, FIGURE_8 } from './plan.js';
 export { PROPERTIES } from './properties.js';
 export type { Property } from './properties.js';
 export { Search } from './search.js';
-export type { Counters, Found, SearchOptions, Stage } from './search.js';

@@ -32,7 +32,12 @@ export interface NetworkDependencies {
 }
 
 export type NetworkEvent =
-  'call' | 'lost call' | 'lost answer' | 'late arrival' | 'busy refusal' | 'applied refusal';
+  | 'call'
+  | 'lost call'
+  | 'lost answer'
+  | 'late arrival'
+  | 'busy refusal'
+  | 'applied refusal';
 
 export class Network {
   /** The probability that a call is lost. */

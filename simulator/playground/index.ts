@@ -8,21 +8,16 @@
 export { named } from '../cluster/state-machines.js';
 export { describeFailure } from './calls.js';
 export { describeCuts } from './cut-descriptions.js';
-export { Playground, type DataFile, type ResolveRules } from './playground.js';
+export { Playground, type ResolveRules } from './playground.js';
 export { ScriptPlayer } from './script-player.js';
 export { decodeScript, encodeScript, scriptUntil } from './script.js';
 export type {
   Action,
   ActionResult,
   CallStatus,
-  DiskState,
   ForkedNode,
-  KeyStatus,
   Moment,
-  NodeActionType,
   Script,
-  ScriptedAction,
   Start,
-  Via,
 } from './types.js';
 export { ELECTION_HEARTBEATS, SCRIPT_LIMITS } from './validation.js';

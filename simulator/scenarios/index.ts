@@ -3,10 +3,10 @@
  * pure parts, which the dashboard and `npm run scenario` share: the parser, the runner, and the reports.
  */
 export { COURSE } from './course.js';
-export { splitLesson, type LessonFile } from './language/lesson-file.js';
+export { splitLesson } from './language/lesson-file.js';
 export { parseScenario } from './language/parser.js';
 export { ScenarioError } from './language/scenario-error.js';
-export type { Scenario, Statement, Step } from './language/syntax.js';
+export type { Scenario } from './language/syntax.js';
 export {
   conclusionOf,
   LANGUAGES,
@@ -25,9 +25,9 @@ export {
   hasPassed,
   type Report,
 } from './report/report.js';
-export { PlaygroundStage, type PlaygroundStageOptions } from './runner/playground-stage.js';
+export { PlaygroundStage } from './runner/playground-stage.js';
 export type * from './runner/record.js';
-export type { RunObserver, ScenarioRunOptions } from './runner/run-options.js';
+export type { RunObserver } from './runner/run-options.js';
 export { listRuns, runScenario } from './runner/runner.js';
 export { whySimulatorOnly } from './runner/simulator-only.js';
 export type * from './runner/stage.js';

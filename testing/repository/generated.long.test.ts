@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { BUF, ROOT, runNode } from './tree.js';
 
-const PRETTIER = join(ROOT, 'node_modules/prettier/bin/prettier.cjs');
+const FORMATTER = join(ROOT, 'node_modules/oxfmt/bin/oxfmt');
 
 function generatedCodeIn(root: string): Record<string, string> {
   const folder = join(root, 'proto/generated');
@@ -20,7 +20,7 @@ test('R6 proto/generated matches the .proto files', () => {
   const fresh = mkdtempSync(join(tmpdir(), 'relevo-generated-'));
   try {
     expect(runNode(ROOT, BUF, 'generate', '--output', fresh)).toMatchObject({ status: 0 });
-    runNode(fresh, PRETTIER, '--config', join(ROOT, '.prettierrc.json'), '--write', '.');
+    runNode(fresh, FORMATTER, '--config', join(ROOT, '.oxfmtrc.json'));
     expect(generatedCodeIn(ROOT)).toEqual(generatedCodeIn(fresh));
   } finally {
     rmSync(fresh, { recursive: true });

@@ -9,7 +9,14 @@ import { LiveSource } from '../sources/live-source.js';
 import { source } from './store.js';
 
 export type Tab =
-  'keys' | 'changes' | 'leases' | 'members' | 'users' | 'alarms' | 'replicas' | 'files';
+  | 'keys'
+  | 'changes'
+  | 'leases'
+  | 'members'
+  | 'users'
+  | 'alarms'
+  | 'replicas'
+  | 'files';
 
 const COLLAPSED: Expansion = { isOpen: new Map(), starts: new Map() };
 

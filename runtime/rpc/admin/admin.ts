@@ -1,7 +1,7 @@
 /** Connects to the Admin service of a node or a proxy (admin.proto), which reports the state of the cluster. */
 import { Metadata } from '@grpc/grpc-js';
 import type { TlsIdentity } from '../../tls/index.js';
-import { AdminClient, type NodeView, type MemberList } from '#proto/generated/relevo/v1/admin.js';
+import { AdminClient, type MemberList } from '#proto/generated/relevo/v1/admin.js';
 import { NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import { NO_BYTES } from '#core/envelope/frames.js';
 import { clientTlsOptions } from '../transport/client-tls.js';
@@ -11,8 +11,6 @@ import { openClient } from '../transport/open-client.js';
 export function unknownNodeState(nodeId: number, name: string): NodeState {
   return { ...NodeState.decode(NO_BYTES), nodeId, name };
 }
-
-export type { NodeView };
 export {
   healthText,
   evaluateHealth,

@@ -13,13 +13,8 @@ export {
   FLOOD_LIMITS,
 } from '../server/port-options.js';
 export { ConnectionLimit } from '../limits/connection-limit.js';
-export {
-  GrpcServer,
-  type GrpcServerLimits,
-  type GrpcServerOptions,
-} from '../server/grpc-server.js';
+export { GrpcServer, type GrpcServerLimits } from '../server/grpc-server.js';
 export { HostNames } from '../transport/host-names.js';
-export type { ClientTlsOptions } from '../transport/client-tls.js';
 export { openClient } from '../transport/open-client.js';
 export { logRejections } from '../server/rejection-log.js';
 export { ClientStreams } from './client-streams.js';

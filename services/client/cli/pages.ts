@@ -12,7 +12,8 @@ const PAGE_KEYS = 1_000;
 const PAGE_BYTES = 8 * 1024 * 1024;
 
 type KeyRange =
-  { readonly prefix: Uint8Array } | { readonly key: Uint8Array; readonly end: Uint8Array };
+  | { readonly prefix: Uint8Array }
+  | { readonly key: Uint8Array; readonly end: Uint8Array };
 /** A page that was cut short has no `servedBy`. */
 type Page = Pick<RangeResult, 'pairs' | 'more' | 'count' | 'revision'> & {
   readonly servedBy?: number;

@@ -117,7 +117,9 @@ export interface DeleteOptions extends WriteOptions {
 
 /** Selects one key; the keys from `key` up to, but not including, `end`; the keys with a prefix; or all keys. */
 export type KeySelector =
-  { readonly key: Data; readonly end?: Data } | { readonly prefix: Data } | { readonly all: true };
+  | { readonly key: Data; readonly end?: Data }
+  | { readonly prefix: Data }
+  | { readonly all: true };
 
 export interface RangeView {
   /** The maximum number of pairs. The default, 0, means no limit. */

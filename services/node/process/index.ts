@@ -4,8 +4,7 @@
  */
 export { Replica } from '../replica.js';
 export type { ReplicaConfig } from '../replica-config.js';
-export type { ConnectionId, Network, PeerMessage, Ports, ReplicaEvent } from '../ports.js';
+export type { Ports, ReplicaEvent } from '../ports.js';
 export { fromWire, toWire } from './peers/peer-codec.js';
 export { decodePeerFrame, encodePeerFrame } from '#runtime/rpc/peer/codec.js';
 export { startNode, type RunningNode } from './start.js';
-export { type NodeDisk, type Environment } from './environment.js';

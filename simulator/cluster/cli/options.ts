@@ -78,7 +78,15 @@ export function readOptions(args: readonly string[]): Options {
   });
   const whole = (
     name:
-      'seeds' | 'start' | 'seed' | 'nodes' | 'hours' | 'minutes' | 'workers' | 'life' | 'detection',
+      | 'seeds'
+      | 'start'
+      | 'seed'
+      | 'nodes'
+      | 'hours'
+      | 'minutes'
+      | 'workers'
+      | 'life'
+      | 'detection',
   ): number | undefined => {
     const given = values[name];
     if (given === undefined) return undefined;

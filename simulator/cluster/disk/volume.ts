@@ -8,7 +8,8 @@ import { DiskNames, type NamesState } from './names.js';
 
 /** An active sync, and the records that it makes durable when it completes. */
 type Sync = { readonly doneAt: number; readonly upTo: number } & (
-  { readonly file: number } | { readonly directory: string }
+  | { readonly file: number }
+  | { readonly directory: string }
 );
 
 /** The complete state, as serializable data. */

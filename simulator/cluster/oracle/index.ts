@@ -10,7 +10,7 @@ import { sessionOrderViolation } from './session-order.js';
 import type { ReferenceStore } from './reference-store.js';
 
 export { History } from './history.js';
-export type { Action, Answer, HistoryCall, Status } from './history.js';
+export type { Action, HistoryCall, Status } from './history.js';
 export { ReferenceStore } from './reference-store.js';
 
 export interface Verification {

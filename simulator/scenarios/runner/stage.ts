@@ -56,7 +56,8 @@ export type StageAction =
 export type StageVia = 'proxy' | number;
 
 export type StageResult =
-  { readonly ok: true; readonly call?: number } | { readonly ok: false; readonly reason: string };
+  | { readonly ok: true; readonly call?: number }
+  | { readonly ok: false; readonly reason: string };
 
 /** A node is `starting` while its process runs but has not reported its state yet. */
 export type ProcessState = 'up' | 'starting' | 'down' | 'paused';

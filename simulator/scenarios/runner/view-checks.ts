@@ -17,7 +17,13 @@ export type ViewCondition = Exclude<
   Condition,
   {
     readonly type:
-      'log' | 'logs' | 'begins-behind' | 'files-equal' | 'reported' | 'call' | 'version';
+      | 'log'
+      | 'logs'
+      | 'begins-behind'
+      | 'files-equal'
+      | 'reported'
+      | 'call'
+      | 'version';
   }
 >;
 

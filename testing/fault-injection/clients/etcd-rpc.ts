@@ -42,7 +42,8 @@ export type Compare =
   | { readonly key: Buffer; readonly target: 'VALUE'; readonly value: Buffer };
 
 type Operation =
-  { readonly request_put: Put } | { readonly request_range: { readonly key: Buffer } };
+  | { readonly request_put: Put }
+  | { readonly request_range: { readonly key: Buffer } };
 
 export interface Requests {
   Range: { readonly key: Buffer; readonly range_end?: Buffer; readonly serializable: boolean };

@@ -19,7 +19,8 @@ export interface EqualFiles {
 
 /** The equal files, or a description of what each node has. */
 export type Comparison =
-  { readonly equal: EqualFiles } | { readonly equal: null; readonly found: string };
+  | { readonly equal: EqualFiles }
+  | { readonly equal: null; readonly found: string };
 
 /**
  * Waits until the newest snapshot has the same name and SHA-256 on every node and contains all `keys`. After

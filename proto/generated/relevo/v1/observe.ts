@@ -87,7 +87,7 @@ export interface InflictRequest {
     | //
       /** Makes the election timer expire now. */
       { $case: 'expireTimer'; value: ExpireTimer } //
-      /** Blocks all messages of this node to a peer. The other direction does not change. */
+    /** Blocks all messages of this node to a peer. The other direction does not change. */
     | { $case: 'cutLink'; value: CutLink } //
     /** Makes the disk fail, or work again. */
     | { $case: 'breakDisk'; value: BreakDisk } //

@@ -18,9 +18,21 @@ import { sleepUnlessAborted } from '../signals.js';
 const REDRAW_MS = 500;
 
 const COLUMNS = [
-  'NAME', 'ROLE', 'HEALTHY', 'TERM', 'LAST', 'COMMITTED', 'APPLIED', 'LAG', 'SNAPSHOT', 'READS', 'WRITES',
-  'ADDRESS', 'PID', 'RELEASE',
-]; // prettier-ignore
+  'NAME',
+  'ROLE',
+  'HEALTHY',
+  'TERM',
+  'LAST',
+  'COMMITTED',
+  'APPLIED',
+  'LAG',
+  'SNAPSHOT',
+  'READS',
+  'WRITES',
+  'ADDRESS',
+  'PID',
+  'RELEASE',
+];
 
 const LEADER: number = NodeRole.NODE_ROLE_LEADER;
 

@@ -28,7 +28,8 @@ import type { UnreadResponses } from '../api/unread-responses.js';
  */
 type UnroutedMethodName = {
   [Name in MethodName]: (typeof METHODS)[Name] extends
-    { readonly overEtcd: string } | { readonly path: `${typeof RELEVO_PACKAGE}${string}` }
+    | { readonly overEtcd: string }
+    | { readonly path: `${typeof RELEVO_PACKAGE}${string}` }
     ? never
     : (typeof METHODS)[Name]['route'] extends 'proxy'
       ? Name

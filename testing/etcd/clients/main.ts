@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import Table from 'cli-table3';
+import { formatTable } from '#services/client/cli/output/printer.js';
 import { Command, InvalidArgumentError } from 'commander';
 import { Cluster } from '#tools/cluster/index.js';
 import { CLIENTS, GO_FOR_STM, versionOf, type Client } from './clients.js';
@@ -89,21 +89,16 @@ async function withCluster<T>(use: (cluster: Cluster) => Promise<T>): Promise<T>
 }
 
 function print(results: readonly Result[]): void {
-  const table = new Table({
-    head: ['client', 'library', 'operations', 'kills', 'errors', 'longest gap'],
-    style: { head: [], border: [] },
-  });
-  for (const { client, kills, report } of results) {
-    table.push([
-      client.name,
-      `${client.library} ${versionOf(client)}`,
-      report?.operations ?? '-',
-      kills,
-      report?.errors.length ?? '-',
-      report === null ? '-' : `${report.longestGapMs} ms`,
-    ]);
-  }
-  console.log(table.toString());
+  const head = ['client', 'library', 'operations', 'kills', 'errors', 'longest gap'];
+  const rows = results.map(({ client, kills, report }) => [
+    client.name,
+    `${client.library} ${versionOf(client)}`,
+    `${report?.operations ?? '-'}`,
+    `${kills}`,
+    `${report?.errors.length ?? '-'}`,
+    report === null ? '-' : `${report.longestGapMs} ms`,
+  ]);
+  console.log(formatTable(head, rows).join('\n'));
   for (const { client, problems } of results) {
     for (const problem of problems) console.log(`${client.name}: ${problem}`);
   }

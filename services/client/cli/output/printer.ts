@@ -3,7 +3,7 @@
  * every method except `bytes` escapes control characters.
  */
 import { randomUUID } from 'node:crypto';
-import Table from 'cli-table3';
+import stringWidth from 'string-width';
 import { escapeLines, printable, printableLine } from '#core/text/safe-text.js';
 import type { OutputFormat } from '../settings.js';
 import type { Output, CliEnvironment } from '../environment.js';
@@ -106,23 +106,22 @@ function stringifyBigInt(_name: string, value: unknown): unknown {
   return typeof value === 'bigint' ? String(value) : value;
 }
 
+/** Returns the lines of a table with aligned columns. `head` may be empty. */
 export function formatTable(
   head: readonly string[],
   rows: readonly (readonly string[])[],
 ): readonly string[] {
-  const table = new Table({
-    head: [...head],
-    chars: NO_BORDERS,
-    style: { head: [], border: [], 'padding-left': 0, 'padding-right': 2 },
-  });
-  table.push(...rows.map((row) => row.map(printableLine)));
-  return table
-    .toString()
-    .split('\n')
-    .map((line) => line.trimEnd());
+  const lines = [head, ...rows.map((row) => row.map(printableLine))]
+    .filter((row) => row.length > 0)
+    .map((row) => row.map((text) => ({ text, width: stringWidth(text) })));
+  const widths: number[] = [];
+  for (const cells of lines) {
+    for (const [at, { width }] of cells.entries()) widths[at] = Math.max(widths[at] ?? 0, width);
+  }
+  return lines.map((cells) =>
+    cells
+      .map(({ text, width }, at) => text + ' '.repeat((widths[at] ?? 0) - width))
+      .join('  ')
+      .trimEnd(),
+  );
 }
-
-/** cli-table3 draws every part of a border unless its character is empty. */
-const BORDER_PARTS =
-  'top top-mid top-left top-right bottom bottom-mid bottom-left bottom-right left left-mid mid mid-mid right right-mid middle';
-const NO_BORDERS = Object.fromEntries(BORDER_PARTS.split(' ').map((part) => [part, '']));

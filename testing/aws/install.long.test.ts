@@ -231,6 +231,23 @@ describe('a second run', () => {
     assert.equal(stops(), 0);
   });
 
+  test('switches TLS off only with --disable-tls, and says how to keep it', () => {
+    expectSuccess(`proxy ${LIST} --certificates ${certificates('172.31.0.12')}`);
+    const files = () =>
+      ['instance.conf', 'relevo-proxy/.env', 'tls/server.pem'].map((name) =>
+        host.read('etc', name),
+      );
+    const before = files();
+    const { status, output } = install(`proxy ${LIST} --plaintext --archive s3://b/a`);
+    assert.equal(status, 2);
+    const [advice] = /--certificates \S+/.exec(output) ?? assert.fail(output);
+    assert.equal(install(`proxy ${LIST} ${advice} --disable-tls`).status, 2);
+    expectSuccess(`proxy ${LIST} ${advice}`);
+    expect([files(), stops()]).toEqual([before, 0]);
+    expectSuccess(`proxy ${LIST} --plaintext --disable-tls`);
+    expect([host.dotEnv('relevo-proxy')['TLS_DIR'], stops()]).toEqual([undefined, 1]);
+  });
+
   test('with a corrected list restarts the service', () => {
     expectSuccess('follower 172.31.0.99,172.31.0.12,172.31.0.13 --plaintext');
     expectSuccess(`follower ${LIST} --plaintext`);

@@ -10,7 +10,7 @@ readonly NODE_NAMES=(ada bob cy dee eve)
 # Reports all problems at once, and changes nothing if there is one.
 configure() {
   local role=$1 addresses='' tls='' joins='' name=$1 nodes='' node_id='' endpoints='' problems=()
-  local moved='' archive
+  local moved='' disables_tls='' archive
   archive=$(installed ARCHIVE)
   shift
   read_options "$@"
@@ -55,6 +55,7 @@ read_options() {
         [[ -f $CERTIFICATES/client-ca.pem ]] ||
           problems+=("--certificates $CERTIFICATES: there is no client-ca.pem in it; give the directory that relevo certs made for this host")
         ;;
+      --disable-tls) disables_tls=yes ;;
       --join) joins=yes ;;
       --moved) moved=yes ;;
       --replace-data) REPLACES_DATA=yes ;;
@@ -77,6 +78,7 @@ read_options() {
   done
   [[ $tls == on || $tls == off ]] ||
     problems+=('choose one: --certificates DIR for TLS, or --plaintext if you trust everyone who can reach the ports')
+  if [[ -n $disables_tls && $tls == on ]]; then problems+=('--disable-tls needs --plaintext in place of --certificates'); fi
 }
 
 read_backup_option() {
@@ -201,7 +203,7 @@ check_certificates() {
   fi
 }
 
-# The data of a node belongs to its id, and a host has one role.
+# The data of a node belongs to its id, and a host has one role. A host that loses TLS cannot talk to the others.
 compare_with_installed() {
   local old_role old_id
   old_role=$(installed ROLE)
@@ -210,6 +212,9 @@ compare_with_installed() {
     problems+=("this host is already a $old_role. To change that, first run: sudo bash install.sh remove")
   elif [[ -n $old_id && -n $node_id && $old_id != "$node_id" ]]; then
     problems+=("this host has the data of node $old_id, but this list makes it node $node_id. Correct the list: write $old_id=ADDRESS for this host")
+  fi
+  if [[ $(installed TLS) == on && $tls == off && -z $disables_tls ]]; then
+    problems+=("this host uses TLS. To keep it, write --certificates $SETTINGS/tls in place of --plaintext. To switch it off, add --disable-tls, on all hosts")
   fi
 }
 

@@ -24,7 +24,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 . "$here/lib/archive.sh"
 
 release=$(cd "$here/.." && pwd -P)
-CERTIFICATES='' NEW_ARCHIVE_ENV='' REPLACES_DATA='' RESTORE='' RESTORE_OPTIONS=()
+CERTIFICATES='' NEW_ARCHIVE_ENV='' NEW_SETTINGS='' REPLACES_DATA='' RESTORE='' RESTORE_OPTIONS=()
 [[ $(id -u) == 0 ]] || fail 1 'this script needs root; run it with sudo'
 refuse_other_release "$release"
 configure "$@"
@@ -35,7 +35,7 @@ make_user relevo
 use_release "$release"
 if is_node; then prepare_data_root; fi
 if [[ $TLS == on ]]; then copy_certificates "$CERTIFICATES"; fi
-write_settings
+write_settings "$NEW_SETTINGS"
 write_archive_settings "$NEW_ARCHIVE_ENV"
 # This comes before the units, so that a reboot after a failed restore does not start an empty node.
 if [[ -n $RESTORE ]]; then

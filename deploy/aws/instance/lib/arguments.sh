@@ -6,7 +6,7 @@ readonly NODE_PORT=6787 PROXY_PORT=2379
 readonly NODE_NAMES=(ada bob cy dee eve)
 
 # configure ROLE ADDRESSES OPTIONS...: writes $CONFIGURATION, and sets the variables of the options that apply only to
-# this run: CERTIFICATES, NEW_ARCHIVE_ENV, REPLACES_DATA, RESTORE and RESTORE_OPTIONS.
+# this run: CERTIFICATES, NEW_ARCHIVE_ENV, NEW_SETTINGS, REPLACES_DATA, RESTORE and RESTORE_OPTIONS.
 # Reports all problems at once, and changes nothing if there is one.
 configure() {
   local role=$1 addresses='' tls='' joins='' name=$1 nodes='' node_id='' endpoints='' problems=()
@@ -60,11 +60,11 @@ read_options() {
       --moved) moved=yes ;;
       --replace-data) REPLACES_DATA=yes ;;
       --keep-revisions) RESTORE_OPTIONS+=("$1") ;;
-      --archive | --archive-env | --restore | --at)
+      --archive | --archive-env | --restore | --at | --settings)
         if [[ -z ${2:-} || $2 == -* ]]; then
           problems+=("$1 needs a value")
         else
-          read_backup_option "$1" "$2"
+          read_option_with_value "$1" "$2"
           shift
         fi
         ;;
@@ -81,7 +81,7 @@ read_options() {
   if [[ -n $disables_tls && $tls == on ]]; then problems+=('--disable-tls needs --plaintext in place of --certificates'); fi
 }
 
-read_backup_option() {
+read_option_with_value() {
   case $1 in
     --archive) read_archive "$2" ;;
     --archive-env)
@@ -97,7 +97,25 @@ read_backup_option() {
       if [[ $2 != s3://* ]]; then RESTORE=$(readlink -e -- "$2") || problems+=("$1 $2: there is no such file or folder"); fi
       ;;
     --at) RESTORE_OPTIONS+=("$1" "$2") ;;
+    --settings) read_settings "$2" ;;
   esac
+}
+
+# A line may contain a secret, so a problem shows at most its name.
+read_settings() {
+  local lines owned
+  NEW_SETTINGS=$1
+  if [[ $role == client ]]; then
+    problems+=('--settings is only for a node or a proxy')
+  elif [[ ! -f $1 ]]; then
+    problems+=("--settings $1: there is no such file")
+  else
+    lines=$(settings_in "$1")
+    if grep -qvE '^([A-Z][A-Z0-9_]*=|$)' <<<"$lines"; then problems+=("--settings $1: each line must be NAME=value, in UTF-8"); fi
+    if owned=$(cut -d= -f1 <<<"$lines" | grep -xE "(RELEVO_)?($OWN_SETTINGS|$PORT_SETTINGS)" | paste -sd,); then
+      problems+=("--settings $1: remove $owned, which install.sh chooses itself")
+    fi
+  fi
 }
 
 read_archive() {

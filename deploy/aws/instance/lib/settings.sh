@@ -4,13 +4,16 @@
 
 readonly SETTINGS=${RELEVO_SETTINGS:-/etc/relevo}
 
-# The settings that come from the configuration. All other lines of a .env belong to the user, and stay.
+# The settings that come from the configuration. All other lines of a .env belong to the user.
 readonly OWN_SETTINGS='NODES|CLUSTER_NAME|NODE_ID|NODE_NAME|MOVED_TO|CLUSTER_STATE|DATA_DIR|HOST|PROXY_NAME|PROXY_HOST|PROXY_ENDPOINTS|TLS_DIR|PLAINTEXT'
+# These scripts and the other hosts rely on the ports, so --settings may not change them.
+readonly PORT_SETTINGS='PORT|HTTP_PORT|PROXY_PORT|PROXY_HTTP_PORT'
 readonly HEADING='# install.sh writes the first block. Add other settings at the end; /opt/relevo/current/docs/settings.md explains them.'
 
 # This file exists while the service may still run with older settings, so an interrupted run does not lose the restart.
 readonly NEEDS_RESTART=$SETTINGS/needs-restart
 
+# write_settings [FILE]: the file replaces the user's lines. Without a file, they stay.
 write_settings() {
   local directory old='' new
   mkdir -p "$SETTINGS"
@@ -22,7 +25,14 @@ write_settings() {
   new=$(
     service_settings
     echo
-    if [[ -z $old ]]; then first_settings; else grep -vxE "($OWN_SETTINGS)=.*|" <<<"$old" | grep -vxF "$HEADING" || true; fi
+    if [[ -n ${1:-} ]]; then
+      default_settings "$old"
+      settings_in "$1"
+    elif [[ -z $old ]]; then
+      default_settings ''
+    else
+      grep -vxE "($OWN_SETTINGS)=.*|" <<<"$old" | grep -vxF "$HEADING" || true
+    fi
   )
   if [[ -n $old && $old != "$new" ]]; then touch "$NEEDS_RESTART"; fi
   write_file "$directory/.env" <<<"$new"
@@ -57,14 +67,21 @@ copy_certificates() {
   say "certificates: $(find "$tls" -type f | wc -l) files in $tls"
 }
 
-# Prints the settings that are written only at the first installation. The user may change them later.
-first_settings() {
+# settings_in FILE: prints the lines of a .env as NAME=value, without comment lines, and without the byte order mark and
+# the line ends of Windows.
+settings_in() {
+  LC_ALL=C sed -E '1s/^\xef\xbb\xbf//; s/\r$//; /^\s*(#|$)/d; s/^\s*(export\s+)?(\w+)\s*=\s*/\2=/' <"$1"
+}
+
+# default_settings OLD: prints the settings that the user may change, or override with a later line. The token of the
+# dashboard comes from OLD, the text of the previous .env, if that has one.
+default_settings() {
   echo 'LOG_FORMAT=pretty'
   if is_node; then
     echo "AUDIT_LOG=$DATA_ROOT/audit.jsonl"
   else
     echo "PROXY_HTTP_PORT=$(http_port)"
-    echo "DASHBOARD_TOKEN=$(od -An -N24 -tx1 /dev/urandom | tr -d ' \n')"
+    grep -m 1 '^DASHBOARD_TOKEN=' <<<"$1" || echo "DASHBOARD_TOKEN=$(od -An -N24 -tx1 /dev/urandom | tr -d ' \n')"
   fi
 }
 

@@ -1,10 +1,9 @@
 // Builds the dashboard from dashboard/src into dist/site: a few files with a hash of their content in the name. The
 // dashboard loads nothing from other hosts. The worker contains the production core and is a separate file.
-import { build } from 'esbuild';
 import { createHash } from 'node:crypto';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 const OUT = 'dist/site';
@@ -20,34 +19,38 @@ const ESBUILD_OPTIONS = {
   legalComments: 'none',
   entryNames: '[name]-[hash]',
   outdir: OUT,
-  metafile: true,
   logLevel: 'warning',
   jsx: 'automatic',
   jsxImportSource: 'preact',
 };
 
-/** testing/repository/bundles.test.ts limits the size of the result. */
-export async function buildDashboard() {
-  mkdirSync(OUT, { recursive: true });
-  const worker = await bundle('src/sources/worker.ts');
-  const style = await bundle('src/style.css');
-  const main = await bundle('src/main.tsx', {
+/** Writes to the `Output` of tools/build/output.js. testing/repository/bundles.test.ts limits the size of the result. */
+export async function buildDashboard(output) {
+  const worker = await bundle(output, 'src/sources/worker.ts');
+  const style = await bundle(output, 'src/style.css');
+  const main = await bundle(output, 'src/main.tsx', {
     WORKER_FILE: JSON.stringify(`/${worker}`),
-    LESSONS_FILE: JSON.stringify(`/${await writeLessons()}`),
+    LESSONS_FILE: JSON.stringify(`/${await writeLessons(output)}`),
   });
   const html = readFileSync(join(here, 'index.html'), 'utf8')
     .replace('STYLE_FILE', style)
     .replace('SCRIPT_FILE', main);
-  writeFileSync(join(OUT, 'index.html'), html);
+  output.write(`${OUT}/index.html`, html);
 }
 
-/**
- * Writes all scenarios and their texts into one file. The compiled parser in dist/ reads them, so it is built first.
- */
-async function writeLessons() {
-  const { listScenarios, readScenario, parseLesson } = await import(
-    new URL('../dist/tools/scenarios/files.js', import.meta.url).href
-  );
+/** Writes all scenarios and their texts into one file. */
+async function writeLessons(output) {
+  // As a bundle, the parser loads much faster. It finds the scenarios relative to this folder.
+  const [parser] = await output.bundle({
+    entryPoints: ['tools/scenarios/files.ts'],
+    outfile: 'dist/tools/scenarios/files.bundle.js',
+    bundle: true,
+    preserveSymlinks: true,
+    format: 'esm',
+    platform: 'node',
+    target: 'node20',
+  });
+  const { listScenarios, readScenario, parseLesson } = await import(pathToFileURL(parser).href);
   const lessons = listScenarios().map((name) => {
     const source = readScenario(name);
     const { scenario, texts } = parseLesson(source);
@@ -56,20 +59,23 @@ async function writeLessons() {
     });
     return { name, text: source.text, rule: scenario.rule, texts: Object.fromEntries(plain) };
   });
-  return writeHashed('lessons', 'json', JSON.stringify(lessons));
+  return writeHashed(output, 'lessons', 'json', JSON.stringify(lessons));
 }
 
 /** Writes a file with a hash of its content in the name. */
-function writeHashed(stem, extension, text) {
+function writeHashed(output, stem, extension, text) {
   const sum = createHash('sha256').update(text).digest('hex').slice(0, 8).toUpperCase();
   const name = `${stem}-${sum}.${extension}`;
-  writeFileSync(join(OUT, name), text);
+  output.write(`${OUT}/${name}`, text);
   return name;
 }
 
 /** Bundles one entry point, and returns the name of the output file. */
-async function bundle(path, define = {}) {
-  const { metafile } = await build({ ...ESBUILD_OPTIONS, entryPoints: [join(here, path)], define });
-  const [output] = Object.keys(metafile.outputs);
-  return basename(output);
+async function bundle(output, path, define = {}) {
+  const [file] = await output.bundle({
+    ...ESBUILD_OPTIONS,
+    entryPoints: [join(here, path)],
+    define,
+  });
+  return basename(file);
 }

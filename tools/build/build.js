@@ -1,46 +1,61 @@
-// `npm run build`: writes dist/ with esbuild. It only removes the types; `npm run typecheck` checks them.
-import { build } from 'esbuild';
-import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+// Writes dist/ with esbuild, when setup.js asks for it. It only removes the types; `npm run typecheck` checks them.
+import { readFileSync } from 'node:fs';
+import process from 'node:process';
 import { buildDashboard } from '../../dashboard/build.js';
-import { BUNDLED_PROTOS, PROGRAM_OPTIONS } from '../package/bundle.js';
-import { BUILD, sources } from './sources.js';
+import { BUNDLED_PROTOS, COMMONJS_OPTIONS, PROGRAM_OPTIONS } from '../package/bundle.js';
+import { Output } from './output.js';
+import { filesIn, sources } from './sources.js';
 
-// A source that changes during the build must cause another one.
-const stamp = BUILD.stamp();
-rmSync('dist', { recursive: true, force: true });
+/** The main file of each service is a bundle. A node has 700 modules, so a bundle starts in half the time. */
+const PROGRAMS = [
+  'tools/command/main.ts',
+  ...['leader', 'follower', 'proxy', 'client'].map((name) => `services/${name}/main.ts`),
+  ...['leader', 'follower'].map((name) => `services/node/process/faults/${name}/main.ts`),
+];
 
-// One file for each source.
-await build({
-  entryPoints: sources(),
-  outdir: 'dist',
-  outbase: '.',
-  format: 'esm',
-  platform: 'node',
-  target: 'node20',
-  sourcemap: true,
-  logLevel: 'warning',
-});
+/** Brings dist/ up to date. `withTypes` adds the library's types, which need TypeScript. */
+export async function buildAll({ withTypes }) {
+  // esbuild is a Go program. It runs only for seconds, so it need not collect garbage before it has used this much memory.
+  Object.assign(process.env, { GOGC: 'off', GOMEMLIMIT: '400MiB' });
+  const output = new Output();
 
-// Node resolves `#core/...` from the nearest package.json, so this one leads to the built files.
-const { version, type, imports } = JSON.parse(readFileSync('package.json', 'utf8'));
-writeFileSync('dist/package.json', JSON.stringify({ version, type, imports }));
+  await output.compile(
+    sources().filter((file) => !PROGRAMS.includes(file)),
+    { format: 'esm', platform: 'node', target: 'node20', logLevel: 'warning' },
+  );
+  // Node resolves `#core/...` from the nearest package.json, so this one leads to the built files.
+  const { version, type, imports } = JSON.parse(readFileSync('package.json', 'utf8'));
+  output.write('dist/package.json', JSON.stringify({ version, type, imports }));
 
-// The main file of each service is a bundle. A node has 700 modules, so a bundle starts in half the time.
-await build({
-  ...PROGRAM_OPTIONS,
-  entryPoints: [
-    'tools/command/main.ts',
-    ...['leader', 'follower', 'proxy', 'client'].map((name) => `services/${name}/main.ts`),
-    ...['leader', 'follower'].map((name) => `services/node/process/faults/${name}/main.ts`),
-  ],
-  outdir: 'dist',
-  outbase: '.',
-  // As in the package, so that the code finds the .proto files and the dashboard from there.
-  chunkNames: 'lib/bin/shared-[hash]',
-  write: true,
-  metafile: false,
-});
-for (const [from, to] of BUNDLED_PROTOS) cpSync(from, `dist/${to}`, { recursive: true });
+  await output.bundle({
+    ...PROGRAM_OPTIONS,
+    entryPoints: PROGRAMS,
+    outdir: 'dist',
+    outbase: '.',
+    // As in the package, so that the code finds the .proto files and the dashboard from there.
+    chunkNames: 'lib/bin/shared-[hash]',
+    // These are slow to bundle, and no service loads them at its start.
+    external: ['@aws-sdk/client-s3', '@peculiar/x509', 'reflect-metadata'],
+  });
+  for (const [from, to] of BUNDLED_PROTOS) {
+    for (const file of filesIn(from))
+      output.write(file.replace(from, `dist/${to}`), readFileSync(file));
+  }
 
-await buildDashboard();
-writeFileSync(BUILD.stampFile, stamp);
+  // For projects that link to this clone. CommonJS serves both `import` and `require`.
+  await output.bundle({ ...COMMONJS_OPTIONS, outdir: 'dist/lib/api' });
+  if (withTypes) await output.step('types', () => writeTypes(output));
+
+  await buildDashboard(output);
+  output.finish();
+}
+
+async function writeTypes(output) {
+  const { bundleDeclarations } = await import('../package/declarations.js');
+  return {
+    inputs: sources(),
+    outputs: bundleDeclarations().map(({ name, text }) =>
+      output.write(`dist/lib/api/${name}.d.cts`, text),
+    ),
+  };
+}

@@ -1,5 +1,6 @@
 // `prestart`, `pretest` and their like: makes a command work as the first one in a fresh download. It installs missing packages, and
 // builds if a source has changed (unless `--no-build`). `--dev` adds the devDependencies, and the generated code that tests import.
+// `--types` adds the library's types, and the packages that make them. `--repair` also builds files that are missing from dist/.
 // Node 12, which Ubuntu 22.04 has, must be able to parse this file: it may use no `await` at the top level, `?.` or `??`.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,9 +10,13 @@ import { fileURLToPath } from 'node:url';
 
 /** This file exists while npm installs, and after it was killed. */
 const UNFINISHED = 'node_modules/.relevo-unfinished';
+const TYPE_PACKAGES = ['typescript', 'dts-bundle-generator'];
 const isDev = process.argv.includes('--dev');
 
 process.chdir(join(dirname(fileURLToPath(import.meta.url)), '../..'));
+// If the types exist, a project links to this clone. Each build then keeps them up to date.
+const hasTypes = () => existsSync('dist/lib/api/index.d.cts');
+const withTypes = () => process.argv.includes('--types') || hasTypes();
 refuseOldNode();
 setUp().catch((error) => {
   console.error(`relevo: ${error.message}`);
@@ -34,13 +39,21 @@ async function setUp() {
   const { alone } = await import('./setup-lock.js');
   const isCurrent = ({ stampFile, stamp }) => textOf(stampFile) === stamp();
   const isGenerated = () => !isDev || isCurrent(TEST_CLIENT);
-  const isBuilt = () => process.argv.includes('--no-build') || isCurrent(BUILD);
+  const isBuilt = () =>
+    process.argv.includes('--no-build') ||
+    (!process.argv.includes('--repair') && hasTypes() === withTypes() && isCurrent(BUILD));
   if (isInstalled() && isGenerated() && isBuilt()) return;
   await alone(async () => {
     if (!isInstalled()) install();
     if (!isGenerated()) generate(TEST_CLIENT);
-    if (!isBuilt()) await import('./build.js');
+    if (!isBuilt()) await build();
   });
+}
+
+async function build() {
+  console.error(`relevo: building${withTypes() ? ", with the library's types" : ''} ...`);
+  const { buildAll } = await import('./build.js');
+  await buildAll({ withTypes: withTypes() });
 }
 
 /** Compares the lock file with npm's record of what it has installed. So `npm ci` and `npm install` count too. */
@@ -49,8 +62,12 @@ function isInstalled() {
   const installed = packagesOf('node_modules/.package-lock.json');
   // The folder may have been copied from another system.
   const bundler = `node_modules/@esbuild/${process.platform}-${process.arch}`;
+  const named = [
+    bundler,
+    ...(withTypes() ? TYPE_PACKAGES : []).map((name) => `node_modules/${name}`),
+  ];
   const isNeeded = ([path, { dev, optional, devOptional }]) =>
-    path === bundler || (path !== '' && !optional && (isDev || !(dev || devOptional)));
+    named.includes(path) || (path !== '' && !optional && (isDev || !(dev || devOptional)));
   return (
     !existsSync(UNFINISHED) &&
     Object.entries(packagesOf('package-lock.json'))
@@ -68,7 +85,7 @@ function generate({ stampFile, stamp }) {
 function install() {
   // Packages for tests stay where they were installed before.
   const withDev = isDev || existsSync('node_modules/jest');
-  const size = withDev ? 'with those for development, 400 MB' : '75 MB';
+  const size = withDev ? 'with those for development, 400 MB' : `${withTypes() ? 100 : 75} MB`;
   console.error(`relevo: installing packages (${size}; only once) ...`);
   const begun = Date.now();
   // npm would take a package that is half unpacked for complete.
@@ -81,7 +98,10 @@ function install() {
   const words = [
     'install',
     withDev ? '--include=dev' : '--omit=dev',
+    ...(withTypes() && !withDev ? ['--save-prod', ...TYPE_PACKAGES.map(withVersion)] : []),
     '--no-save',
+    // `npm install --global FOLDER` passes its flag on to this script.
+    '--no-global',
     '--ignore-scripts',
     '--no-engine-strict',
     '--no-audit',
@@ -102,6 +122,10 @@ function install() {
     );
   }
   console.error(`relevo: installed in ${((Date.now() - begun) / 1000).toFixed(1)} s`);
+}
+
+function withVersion(name) {
+  return `${name}@${JSON.parse(textOf('package.json')).devDependencies[name]}`;
 }
 
 function removePackages() {

@@ -1,4 +1,4 @@
-// The inputs of what is built or generated. A stamp is a hash of them, which tells whether the output is up to date.
+// The inputs of what is built or generated. A stamp has the hash of each, and tells whether the output is up to date.
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 
@@ -17,15 +17,15 @@ const folders = [
 /** Other inputs of the page: its sources and the lessons. */
 const dashboardInputs = ['dashboard', 'simulator/scenarios'];
 
-/** The bundles contain packages, so the lock file counts too. */
-const ofTheBuild = [
-  'tools/build/build.js',
-  'tools/package/bundle.js',
-  'package.json',
-  'package-lock.json',
-];
+/** After a change to such a file, everything is built again. The bundles contain packages, so the lock file counts too. */
+export function isBuildSetting(file) {
+  return /^tools\/(build|package)\/|^dashboard\/build\.js$|(package|package-lock|tsconfig)\.json$/.test(
+    file,
+  );
+}
 
-function filesIn(folder) {
+/** All files below a folder, as paths with forward slashes. */
+export function filesIn(folder) {
   if (!existsSync(folder)) return [];
   return readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
@@ -44,8 +44,14 @@ export function sources() {
 export const BUILD = {
   stampFile: 'dist/.stamp',
   stamp() {
-    const page = dashboardInputs.flatMap(filesIn).filter((name) => !/\.(test\.ts|md)$/.test(name));
-    return hashOf([...sources(), ...page, ...ofTheBuild]);
+    const page = dashboardInputs
+      .flatMap(filesIn)
+      .filter((name) => !/(\.test\.ts|README\.md)$/.test(name));
+    const scripts = ['tools/build', 'tools/package']
+      .flatMap(filesIn)
+      .filter((name) => /\.js(on)?$/.test(name));
+    const settings = ['package.json', 'package-lock.json', 'tsconfig.json'];
+    return stampOf([...sources(), ...page, ...scripts, ...settings]);
   },
 };
 
@@ -56,14 +62,12 @@ export const TEST_CLIENT = {
     const protos = filesIn('proto').filter((name) => name.endsWith('.proto'));
     // The output counts too, because git deletes it when it leaves a commit that still has it.
     const output = filesIn('testing/generated').filter((name) => name.endsWith('.ts'));
-    return hashOf([...protos, ...output, 'testing/buf.gen.yaml', 'package-lock.json']);
+    return stampOf([...protos, ...output, 'testing/buf.gen.yaml', 'package-lock.json']);
   },
 };
 
-function hashOf(files) {
-  const hash = createHash('sha256');
-  for (const file of [...new Set(files)].sort()) {
-    hash.update(file).update('\0').update(readFileSync(file)).update('\0');
-  }
-  return hash.digest('hex');
+/** Returns { [path]: SHA-256 } as JSON. */
+function stampOf(files) {
+  const hashOf = (file) => createHash('sha256').update(readFileSync(file)).digest('hex');
+  return JSON.stringify(Object.fromEntries(files.sort().map((file) => [file, hashOf(file)])));
 }

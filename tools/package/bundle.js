@@ -76,6 +76,21 @@ export const BUNDLED_PROTOS = [
 /** The dependencies of the package. The library shares grpc-js with its application. It has copies of the few other files that it needs. */
 export const LIBRARY_IMPORTS = ['@grpc/grpc-js'];
 
+const LIBRARY_OPTIONS = {
+  ...OPTIONS,
+  entryPoints: MODULES,
+  external: LIBRARY_IMPORTS,
+  outdir: 'lib/api',
+};
+
+/** The library, for `require`. */
+export const COMMONJS_OPTIONS = {
+  ...LIBRARY_OPTIONS,
+  format: 'cjs',
+  outExtension: { '.js': '.cjs' },
+  inject: ['tools/package/module-url.js'],
+};
+
 /** Returns all bundles of the package, and the licences of the packages in them, each as { name, data }. */
 export async function bundlePackage() {
   const define = {
@@ -94,24 +109,13 @@ export async function bundlePackage() {
     outExtension: { '.js': '.mjs' },
     chunkNames: 'shared-[hash]',
   });
-  const library = {
-    ...OPTIONS,
-    define,
-    entryPoints: MODULES,
-    external: LIBRARY_IMPORTS,
-    outdir: 'lib/api',
-  };
   const modules = await build({
-    ...library,
+    ...LIBRARY_OPTIONS,
+    define,
     format: 'esm',
     outExtension: { '.js': '.mjs' },
   });
-  const common = await build({
-    ...library,
-    format: 'cjs',
-    outExtension: { '.js': '.cjs' },
-    inject: ['tools/package/module-url.js'],
-  });
+  const common = await build({ ...COMMONJS_OPTIONS, define });
   // The dashboard is built already. This only finds the packages in it.
   const dashboard = await build({
     ...OPTIONS,

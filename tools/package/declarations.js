@@ -1,6 +1,8 @@
 import { generateDtsBundle } from 'dts-bundle-generator';
 import { MODULES } from './bundle.js';
 
+const HEADER = '/// <reference types="node" />\n/// <reference lib="esnext.disposable" />\n';
+
 /** Returns the types of each module of the package, as { name, text }. */
 export function bundleDeclarations() {
   const output = { noBanner: true, exportReferencedTypes: false };
@@ -8,5 +10,5 @@ export function bundleDeclarations() {
     Object.values(MODULES).map((filePath) => ({ filePath, output })),
     { preferredConfigPath: 'tools/package/tsconfig.json' },
   );
-  return Object.keys(MODULES).map((name, index) => ({ name, text: texts[index] }));
+  return Object.keys(MODULES).map((name, index) => ({ name, text: HEADER + texts[index] }));
 }

@@ -22,7 +22,7 @@ import { BUNDLED_PROTOS, LIBRARY_IMPORTS, bundlePackage } from './bundle.js';
 const { types, out } = program
   .name('npm run package --')
   .description('Makes the package, and a file with its SHA-256. See CONTRIBUTING.md.')
-  .option('--no-types', "leave out the library's types, whose build installs the test tools")
+  .option('--no-types', "leave out the library's types, whose build installs TypeScript")
   .option('--out <folder>', 'where to write the two files', '.')
   .parse()
   .opts();
@@ -85,12 +85,14 @@ function pack() {
 
 /** The types of each module as one file, for `import` and for `require`. */
 async function declarations() {
-  execFileSync(process.execPath, ['tools/build/setup.js', '--dev'], { stdio: 'inherit' });
+  execFileSync(process.execPath, ['tools/build/setup.js', '--types', '--no-build'], {
+    stdio: 'inherit',
+  });
   const { bundleDeclarations } = await import('./declarations.js');
   return bundleDeclarations().flatMap(({ name, text }) =>
     ['mts', 'cts'].map((ending) => ({
       name: `lib/api/${name}.d.${ending}`,
-      data: `/// <reference types="node" />\n/// <reference lib="esnext.disposable" />\n${text}`,
+      data: text,
     })),
   );
 }

@@ -1,12 +1,12 @@
-/** The sources of credentials, with the bundled command: the SDK loads each source only when it needs it. */
-import { execFile } from 'node:child_process';
+/** The sources of credentials, with the command of the package: the SDK loads each source only when it needs it. */
+import { execFile, execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ROOT } from '#testing/repository/tree.js';
+import { packageFile } from '#testing/end-to-end/releases/package.js';
 
 const Expiration = '2200-01-01T00:00:00Z';
 const roleOf = (AccessKeyId: string) =>
@@ -37,6 +37,7 @@ let home: string;
 
 beforeAll(() => {
   home = mkdtempSync(join(tmpdir(), 'relevo-home-'));
+  execFileSync('tar', ['-xzf', packageFile()], { cwd: home });
   mkdirSync(join(home, '.aws'));
   writeFileSync(join(home, 'token'), 'token');
   writeFileSync(
@@ -62,7 +63,7 @@ function verify(variables: NodeJS.ProcessEnv): Promise<string> {
     AWS_EC2_METADATA_DISABLED: 'true',
     ...variables,
   };
-  const words = [join(ROOT, 'dist/services/client/main.js'), 'archive', 'verify', 's3://bucket'];
+  const words = ['package/lib/bin/client.mjs', 'archive', 'verify', 's3://bucket'];
   return new Promise((resolve) => {
     execFile(process.execPath, words, { cwd: home, env }, (_error, _out, errors) =>
       resolve(errors),

@@ -8,7 +8,9 @@ import {
 import type { Cluster } from '../cluster.js';
 import { describeEnd, endNode, endProxy, type StopSignal } from '../failover.js';
 import { addMember, promote, removeMember } from '../members.js';
+import { describeOldCode } from '../old-code.js';
 import type { ClusterProcess, ProcessState } from '../process.js';
+import { builtFolder } from '../programs.js';
 import { rejoin, describeRejoin, waitForProxy } from '../rejoin.js';
 import { restoreLinks } from './network-actions.js';
 import { print, showNoteIfSlow } from './output.js';
@@ -119,6 +121,10 @@ async function bringBack(
   invocation: Invocation,
   targets: readonly ClusterProcess[],
 ): Promise<ExitCode> {
+  if (targets.some(({ state }) => state === 'stopped')) {
+    const warning = describeOldCode(builtFolder());
+    if (warning !== null) print(invocation, warning);
+  }
   const begin = async ({ name, state }: ClusterProcess): Promise<void> => {
     if (state === 'paused') cluster.resume(name);
     else await cluster.start(name);

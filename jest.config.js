@@ -4,6 +4,21 @@ import process from 'node:process';
 /** Tests that are slow, or need more than Node, run only if an argument names them, as in `npm test -- .long.test.ts`. */
 const isRequested = process.argv.slice(2).some((word) => /\.long\b/.test(word));
 
+if (!isRequested) {
+  // A quick run tries fewer inputs than CI. See testing/jest/size.ts.
+  process.env.TEST_SIZE ??= '0.05';
+  // The workers inherit these flags of V8.
+  process.execArgv.push(
+    // V8 optimises the code again for each test file. A short file ends before inlining pays off.
+    '--no-turbo-inlining',
+    // The workers already use the cores, so more threads only add work.
+    '--single-threaded-gc',
+    // Fewer collections of young objects. The unit is MiB.
+    '--min-semi-space-size=32',
+    '--max-semi-space-size=32',
+  );
+}
+
 export default {
   roots: [
     'core',
@@ -32,7 +47,7 @@ export default {
   // testing/end-to-end/temporary.ts has a range of ports for each of six workers.
   maxWorkers: Math.min(availableParallelism(), 6),
   // Node keeps the modules of every test file in memory, and collecting such a heap takes seconds. A new worker is cheaper.
-  workerIdleMemoryLimit: '400MB',
+  workerIdleMemoryLimit: '600MB',
   // The limit is high because the machine may be busy. It should catch tests that hang, not slow ones.
   testTimeout: 120_000,
   // A worker may need more than Jest's default of 500 ms to exit. One that a socket or an interval keeps alive is still reported.

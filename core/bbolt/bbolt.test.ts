@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { computeChecksum, Meta, PageType, viewOf } from './format.js';
 import { DatabaseDamaged, PAGE_BYTES } from './index.js';
 import { contentsOf, written, type Contents } from './testing/files.js';
+import { upTo } from '#testing/jest/size.js';
 
 /** Long keys make a deep tree of few entries. */
 const entries = (count: number, keyBytes: number, valueBytes: number): Contents[string] =>
@@ -34,7 +35,7 @@ test('what is written is read again, and each branch has at least two children',
       expect(contentsOf(file)).toEqual({ ...contents });
       expect(branchesIn(file).filter(({ count }) => count < 2)).toEqual([]);
     }),
-    { numRuns: 25 },
+    { numRuns: upTo(25) },
   );
 });
 

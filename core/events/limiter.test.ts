@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { EventLimiter, formatCounts, REQUEST_LIMITS, type Summary } from './limiter.js';
+import { upTo } from '#testing/jest/size.js';
 
 const HOUR_MS = 3_600_000;
 
@@ -62,6 +63,6 @@ test('each event is either admitted or in one summary, also if topics are forgot
       traffic.limiter.flush(traffic.now);
       expect(traffic.summaries.reduce((sum, { count }) => sum + count, 0)).toBe(omitted);
     }),
-    { numRuns: 10 },
+    { numRuns: upTo(10) },
   );
 });

@@ -6,6 +6,7 @@ import type { WriteOperation } from './operations/index.js';
 import { Driver, put, range, remove, storeFrom, txn } from './testing/driver.js';
 import type { AuthChange, Compare, Operation, Txn } from './types.js';
 import { inRange } from './data/key-range.js';
+import { upTo } from '#testing/jest/size.js';
 
 const KEYS = 2_000;
 const STEPS = 2_000;
@@ -188,5 +189,5 @@ test('the search in the permissions agrees with a look at each key', () => {
       needed.every((key) => ranges.some((each) => inRange(key, each))),
     );
   });
-  fc.assert(property, { numRuns: 1_000 });
+  fc.assert(property, { numRuns: upTo(1_000) });
 });

@@ -7,6 +7,7 @@ import { Driver, EVERYTHING, put, range, remove, txn } from './testing/driver.js
 import type { Applied, Command } from './commands/command.js';
 import type { Operation } from './types.js';
 import { isReadOnly } from './validation.js';
+import { upTo } from '#testing/jest/size.js';
 
 const scripts = fc.array(fc.array(fc.nat(1 << 20), { minLength: 3, maxLength: 40 }), {
   minLength: 5,
@@ -82,9 +83,9 @@ describe('an entry that takes several slices', () => {
         expect([...sliced.lines()]).toEqual([...whole.lines()]);
         expect(sliced.sizes.historyBytes).toEqual(whole.sizes.historyBytes);
       }),
-      { numRuns: 100 },
+      { numRuns: upTo(100) },
     );
-    expect(paused).toBeGreaterThan(200);
+    expect(paused).toBeGreaterThan(upTo(200));
   });
 
   test('a large deletion is one revision, and each slice does a bounded part of it', () => {

@@ -12,6 +12,7 @@ import * as extensions from '#testing/generated/relevo/v1/extensions.js';
 import { decode, decodeViews, encode, splitFields, MalformedMessage } from './index.js';
 import type { Field, MessageType } from './index.js';
 import { anyMessage } from './testing/arbitraries.js';
+import { upTo } from '#testing/jest/size.js';
 
 const { Compare, LeaseGrantRequest, PutRequest, PutResponse, RangeRequest } = messages;
 const { AuthUserGetRequest, RequestOp, TxnRequest, WatchCreateRequest } = messages;
@@ -72,7 +73,7 @@ test.each(TYPES)('%s: both codecs read what the other writes', (name, type) => {
       expect(control.decode(new Uint8Array(ours))).toEqual(form);
       expect(encode(type, decodeViews(type, theirs) as object)).toEqual(ours);
     }),
-    { numRuns: 15 },
+    { numRuns: upTo(15) },
   );
 });
 
@@ -89,7 +90,7 @@ test('any bytes are a message or a MalformedMessage', () => {
         expect(error).toBeInstanceOf(MalformedMessage);
       }
     }),
-    { numRuns: 500 },
+    { numRuns: upTo(500) },
   );
 });
 

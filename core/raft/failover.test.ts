@@ -1,11 +1,12 @@
 import { nodeId } from './index.js';
 import { Cluster } from './testing/cluster.js';
+import { upTo } from '#testing/jest/size.js';
 
 const three = (seed = 1): Cluster => new Cluster({ seed, latencyMs: [0.2, 2], diskMs: [0.5, 4] });
 
 describe('failover of a whole cluster', () => {
   test('R17 one of three is down: the others elect', () => {
-    for (let seed = 1; seed <= 50; seed++) {
+    for (let seed = 1; seed <= upTo(50); seed++) {
       const cluster = three(seed);
       cluster.crash(1 + (seed % 3));
       expect(cluster.runUntil(() => cluster.leader !== null, 10_000)).toBe(true);
@@ -112,7 +113,7 @@ describe('failover of a whole cluster', () => {
   test.each([0, 1, 5])(
     'two followers that lose the leader %i ms apart need one term and no pause, whichever log is longer',
     (apartMs) => {
-      for (let seed = 1; seed <= 30; seed++) {
+      for (let seed = 1; seed <= upTo(30); seed++) {
         const config = { adaptive: true };
         const cluster = new Cluster({ seed, config, latencyMs: [1, 1], diskMs: [1, 1] });
         const dead = cluster.electLeader();
@@ -176,7 +177,7 @@ describe('failover of a whole cluster', () => {
   });
 
   test('rule 40: leadership is handed over within a few round trips, by seed', () => {
-    for (let seed = 1; seed <= 50; seed++) {
+    for (let seed = 1; seed <= upTo(50); seed++) {
       const cluster = three(seed);
       const leader = cluster.electLeader();
       cluster.run(500);

@@ -1,6 +1,7 @@
 import { term } from './index.js';
 import { Cluster } from './testing/cluster.js';
 import { at, members, Solo } from './testing/solo.js';
+import { upTo } from '#testing/jest/size.js';
 
 const sentTypes = (node: Solo): string[] =>
   node.history.flatMap((effect) => (effect.type === 'send' ? [effect.message.type] : []));
@@ -111,9 +112,9 @@ describe('paper, 5.1 and 5.2: terms and leader election', () => {
     expect(node.raft.term).toBe(5);
   });
 
-  test('R13 R24 1,000 seeded cold starts all elect one leader', () => {
+  test('R13 R24 many seeded cold starts all elect one leader', () => {
     const slow: number[] = [];
-    for (let seed = 1; seed <= 1000; seed++) {
+    for (let seed = 1; seed <= upTo(1000); seed++) {
       const nodes = seed % 2 === 0 ? [1, 2, 3] : [1, 2, 3, 4, 5];
       const cluster = new Cluster({ nodes, seed, latencyMs: [0.2, 10], diskMs: [0.2, 10] });
       const elected = cluster.runUntil(() => cluster.leader !== null, 10_000);

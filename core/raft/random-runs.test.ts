@@ -1,7 +1,7 @@
 import { RULES, type Rules } from './index.js';
 import type { Cluster } from './testing/cluster.js';
 import { playFaults } from './testing/random-run.js';
-import { sized } from '#testing/jest/size.js';
+import { sized, upTo } from '#testing/jest/size.js';
 
 const SEEDS = sized(100);
 
@@ -38,7 +38,7 @@ describe('random runs with crashes, partitions, loss, duplication and reordering
   });
 
   test('a machine that is dumped as JSON and loaded before each step goes the same way', () => {
-    for (let seed = 1; seed <= 5; seed++) {
+    for (let seed = 1; seed <= upTo(5); seed++) {
       const play = (reload: boolean): string[] => {
         const lines: string[] = [];
         playFaults({ seed, reload, actions: 40, trace: (line) => lines.push(line) });
@@ -76,6 +76,7 @@ const BROKEN: Record<string, Partial<Rules>> = {
 const FIRST_SEEDS: Record<string, number> = {
   'rule 6: logs are compared by index alone': 595,
   'rule 7: votes are counted by message': 362,
+  'rule 31: reads are answered without a quorum': 151,
 };
 
 describe('broken rules are found', () => {

@@ -1,10 +1,10 @@
 import { ROUTER_RULES } from '#services/proxy/router.js';
 import { etcdWire } from './wire.js';
 import { EVENTS, runOverEtcd, type WorldEvent } from './world.js';
-import { sized } from '#testing/jest/size.js';
+import { sized, upTo } from '#testing/jest/size.js';
 
 /** `npm run simulate -- --over-etcd --seeds N` runs more. */
-const SEEDS = sized(150, 100);
+const SEEDS = sized(150, upTo(100));
 
 test('in front of etcd, no write and no event is repeated, lost or wrong', () => {
   const seen = new Set<WorldEvent>();

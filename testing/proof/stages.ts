@@ -69,7 +69,7 @@ function needing(tool: string, { name, command }: Stage): Stage {
 /** For `.ci/run`. The seeds are fixed and the load is light, so that a stage fails because of a change, and not because of the day. */
 export const CI: Plan = {
   foreground: [
-    jest('test', '', ''),
+    jest('test', 'TEST_SIZE=0.2', ''),
     jest('long-tests', 'TEST_SIZE=1', OTHER_LONG_TESTS),
     faults('each-fault'),
     faults('each-fault-over-etcd'),

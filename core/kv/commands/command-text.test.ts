@@ -6,7 +6,7 @@ import { put, range, remove, storeFrom, txn } from '../testing/driver.js';
 import type { Command } from './command.js';
 import type { Operation } from '../types.js';
 import { anyCharacter } from '#testing/jest/any-character.js';
-import { sized } from '#testing/jest/size.js';
+import { sized, upTo } from '#testing/jest/size.js';
 
 function write(operation: Operation, session = 0, sequence = 0, lowestAwaited = 0): Command {
   return { kind: 'write', session, sequence, lowestAwaited, operation };
@@ -185,11 +185,11 @@ describe('applying any text', () => {
         expect(result).toMatchObject({ kind: 'put', revision: store.revision });
         expect(storeFrom(store.lines(), store.appliedIndex).hash()).toBe(store.hash());
       }),
-      { numRuns: sized(1000, 400) },
+      { numRuns: sized(1000, upTo(400)) },
     );
-    expect(refused).toBeGreaterThan(400);
+    expect(refused).toBeGreaterThan(upTo(400));
     // About 50 in 400 runs, give or take 10.
-    expect(done).toBeGreaterThan(12);
+    expect(done).toBeGreaterThan(upTo(12));
   });
 
   test('an entry out of order is our own mistake, and stops us', () => {

@@ -2,7 +2,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { KeyIndex } from './key-index.js';
-import { sized } from '#testing/jest/size.js';
+import { sized, upTo } from '#testing/jest/size.js';
 
 /** The simplest ordered map: it is sorted for each read. */
 class SortedOnDemand extends Map<string, number> {
@@ -95,7 +95,7 @@ describe.each([0, 127, 200])('KeyIndex, for keys with a common start of %i bytes
 
   test('nodes are well filled, by keys in order as by others, and merge as keys go', () => {
     // Keys have two bytes.
-    const leaves = Math.min(1000, sized(1000, 256));
+    const leaves = Math.min(1000, sized(1000, upTo(256)));
     const count = 64 * leaves;
     for (const [stride, nodesMax] of [
       [1, 1.05 * leaves],
@@ -156,7 +156,7 @@ describe.each([0, 127, 200])('KeyIndex, for keys with a common start of %i bytes
 
   test('after many cuts, the nodes are still filled', () => {
     const map = new NamedIndex();
-    const cuts = Math.min(2_000, sized(2_000, 400));
+    const cuts = Math.min(2_000, sized(2_000, upTo(400)));
     for (let number = 0; number < 30 * cuts; number++) map.set(keyOf(number), number);
     for (let first = 0; first < 30 * cuts; first += 30) map.cut(keyOf(first), keyOf(first + 29));
     const left = Array.from({ length: cuts }, (_, at) => at * 30 + 29);

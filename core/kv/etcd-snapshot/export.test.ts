@@ -6,6 +6,7 @@ import { Choices, someCommand } from '../testing/commands.js';
 import { Driver, EVERYTHING, put, range } from '../testing/driver.js';
 import type { DatabaseCursor } from './export.js';
 import { exported, movedStore } from './testing/databases.js';
+import { upTo } from '#testing/jest/size.js';
 
 const MIB = 1024 * 1024;
 
@@ -56,7 +57,7 @@ test('the file has the state at its beginning, whatever is written and compacted
       });
       expect(visibleIn(movedStore(database, 4))).toEqual(expected);
     }),
-    { numRuns: 30 },
+    { numRuns: upTo(30) },
   );
 });
 

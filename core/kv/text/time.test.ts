@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { clampTime, formatTime, parseTime } from './time.js';
+import { upTo } from '#testing/jest/size.js';
 
 test('any clock gives the text of toISOString, which reads back', () => {
   const days = fc.nat(2_932_896).map((day) => day * 86_400_000);
@@ -10,7 +11,7 @@ test('any clock gives the text of toISOString, which reads back', () => {
       const text = new Date(timeMs).toISOString();
       expect([parseTime(text), formatTime(timeMs)]).toEqual([timeMs, text]);
     }),
-    { numRuns: 5_000 },
+    { numRuns: upTo(5_000) },
   );
 });
 

@@ -4,6 +4,7 @@ import { LogCache } from './log-cache.js';
 import { BEGINNING } from './notes-and-headers.js';
 import { decodeLines, encodeEntries, LinesMalformed } from './entry-line.js';
 import { StoredEntry } from './stored-entry.js';
+import { upTo } from '#testing/jest/size.js';
 
 const NO_CHAIN = '00000000';
 const decoder = new TextDecoder();
@@ -235,6 +236,6 @@ test('lines that fill several blocks of text survive, also if only a late one is
       expect(decoded).toEqual(list);
       expect(StoredEntry.pieceOf(decoded[0])?.starts).toEqual(encodeEntries(NO_CHAIN, list).starts);
     }),
-    { numRuns: 20 },
+    { numRuns: upTo(20) },
   );
 });

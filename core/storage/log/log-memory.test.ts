@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { logIndex, term, type Entry } from '../../raft/index.js';
 import { StorageHarness } from '#simulator/cluster/index.js';
-import { sized } from '#testing/jest/size.js';
+import { sized, upTo } from '#testing/jest/size.js';
 import { LogCache } from './log-cache.js';
 import { segmentPath } from '../paths.js';
 import { decodeLines } from './entry-line.js';
@@ -37,7 +37,7 @@ test('how far back so many bytes reach', () => {
         expect(bench.storage.indexBeforeTail(logIndex(last), bytesMax)).toBe(expected);
       },
     ),
-    { numRuns: sized(50, 20) },
+    { numRuns: sized(50, upTo(20)) },
   );
 });
 
@@ -115,7 +115,7 @@ test('a command that is made again from its line is equal to it', () => {
         }
       },
     ),
-    { numRuns: sized(50, 20) },
+    { numRuns: sized(50, upTo(20)) },
   );
 });
 
@@ -172,7 +172,7 @@ describe('lines that are no longer in memory', () => {
         const { body } = storage.sourceOf(first).entryAt(first.index);
         expect(body.kind === 'command' && body.text).toBe(valueOf(1, all[0] ?? 0));
       }),
-      { numRuns: sized(30, 10) },
+      { numRuns: sized(30, upTo(10)) },
     );
   });
 

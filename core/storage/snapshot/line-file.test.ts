@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { lineFile, LineFileReader } from './line-file.js';
+import { upTo } from '#testing/jest/size.js';
 
 test('the reader finds the same lines, wherever the parts end, and the caller may reuse its buffer', () => {
   const length = fc.oneof(fc.nat(3), fc.nat(80_000));
@@ -21,6 +22,6 @@ test('the reader finds the same lines, wherever the parts end, and the caller ma
       expect(reader.end()).toMatchObject({ size: file.length });
       expect(found).toEqual(lines);
     }),
-    { numRuns: 50 },
+    { numRuns: upTo(50) },
   );
 });

@@ -1,5 +1,6 @@
 import { Playground } from '#simulator/playground/index.js';
 import { checkConditions } from './conditions.js';
+import { upTo } from '#testing/jest/size.js';
 
 const FINE = { linkMs: 60, jitter: 0.1, loss: 0, heartbeatMs: 100, electionMs: 1_000 };
 
@@ -16,7 +17,7 @@ test('settings with a warning have the predicted problem, and settings without o
 
   const slow = { ...FINE, linkMs: 1_200 };
   const fails = new Playground({ seed: 1, nodes: 3, linkMs: slow.linkMs });
-  fails.advance(120_000);
+  fails.advance(upTo(120_000));
   expect(checkConditions(slow)?.reason.code).toBe('elections-impossible');
   expect(leads(fails)).toBe(false);
 });

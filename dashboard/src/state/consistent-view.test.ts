@@ -3,6 +3,7 @@ import { Playground, type Action } from '#simulator/playground/index.js';
 import { findImpossible, type DrawnNode } from '#testing/browser/impossible-pictures.js';
 import { consistentView, findLeader, REPORT_AGE_MS_MAX } from './consistent-view.js';
 import { findCell } from './log-columns.js';
+import { upTo } from '#testing/jest/size.js';
 
 const STEP_MS = 10;
 const STEPS_PER_FAULT = 80;
@@ -28,7 +29,7 @@ function simulate(seed: number, nodes: number): readonly ClusterStatus[] {
     }
   };
   playground.advance(2_000);
-  for (const type of FAULTS) {
+  for (const type of FAULTS.slice(0, upTo(FAULTS.length))) {
     const { node = 0, status } = findLeader(playground.status(0)) ?? {};
     if (type === 'transfer') runAfter({ type, to: status?.peers[0]?.node ?? 0 });
     else runAfter(type === 'add-node' ? { type } : { type, node });

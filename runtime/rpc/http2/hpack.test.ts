@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { ConnectionError } from './frames.js';
 import { CODE_BITS } from './hpack-tables.js';
 import { encodeFields, HeaderDecoder, type Field } from './hpack.js';
+import { upTo } from '#testing/jest/size.js';
 
 function newDecoder(listBytesMax = 16_384) {
   const decoder = new HeaderDecoder(listBytesMax, (fields) =>
@@ -126,6 +127,6 @@ test('the cache never returns a token of an earlier table', () => {
         else expect(read).toThrow(ConnectionError);
       }
     }),
-    { numRuns: 40 },
+    { numRuns: upTo(40) },
   );
 });

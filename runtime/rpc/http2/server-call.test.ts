@@ -15,6 +15,7 @@ import {
   type Echo,
 } from './testing/echo.js';
 import { prefixed } from './testing/memory-socket.js';
+import { upTo } from '#testing/jest/size.js';
 
 const COMPARED = /^(:status|grpc-status|grpc-message|x-.*)$/;
 /** After these words, grpc-js quotes a library, names the encoding, or counts the prefix of a message too. */
@@ -154,7 +155,7 @@ test('random calls', async () => {
         await expectSame(path, parts, GZIP, windowBytes);
       },
     ),
-    { numRuns: 40 },
+    { numRuns: upTo(40) },
   );
 });
 

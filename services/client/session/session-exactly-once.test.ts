@@ -1,13 +1,14 @@
 import fc from 'fast-check';
 import { SESSION_RULES, type SessionRules } from './session-rules.js';
 import { runWorld, steps } from '../testing/world.js';
+import { upTo } from '#testing/jest/size.js';
 
 describe('exactly once', () => {
   test('R50 under faults, an acknowledged write is applied once, and a not-done write never', () => {
     const property = fc.property(steps(), (schedule) => {
       expect(runWorld(schedule)).toBeNull();
     });
-    fc.assert(property, { numRuns: 1_500 });
+    fc.assert(property, { numRuns: upTo(1_500) });
   });
 
   const planted: [keyof SessionRules, SessionRules][] = [

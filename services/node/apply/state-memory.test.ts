@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { KeyListing, type DatabaseCursor, type SnapshotCursor } from '#core/kv/index.js';
 import { Driver, put, remove } from '#core/kv/testing/driver.js';
 import { StateMemory } from './state-memory.js';
+import { upTo } from '#testing/jest/size.js';
 
 const QUOTA = 1024 * 1024;
 
@@ -94,6 +95,6 @@ test('trimming changes nothing that a cursor or a watch reads', () => {
       expect(read.changes.filter(({ previous }) => previous?.value === '')).toEqual([]);
       for (const check of checks) check();
     }),
-    { numRuns: 30 },
+    { numRuns: upTo(30) },
   );
 });

@@ -1,5 +1,6 @@
 import { NodeStatus } from '#proto/generated/relevo/v1/status.js';
 import { drawPlan, Trace, World } from '#simulator/cluster/index.js';
+import { upTo } from '#testing/jest/size.js';
 
 /** No snapshot shortens it. */
 const LONG_LOG = { snapshotEntries: 100_000, snapshotQuietMs: 100_000 };
@@ -14,7 +15,7 @@ function sightsAfter(ms: number, cells: number, adaptive = false): NodeStatus[] 
 }
 
 describe('how a node is shown', () => {
-  const statuses = sightsAfter(6_000, 20);
+  const statuses = sightsAfter(upTo(6_000, 4_000), 20);
   const leaders = statuses.filter(({ role }) => role === 'leader');
 
   test('the leader shows what it knows of the others, and its heartbeat', () => {
@@ -45,7 +46,7 @@ describe('how a node is shown', () => {
   });
 
   test('a follower whose timeout adapts shows it as its timer, with the reasons', () => {
-    const followers = sightsAfter(20_000, 0, true).filter(({ role }) => role === 'follower');
+    const followers = sightsAfter(upTo(20_000), 0, true).filter(({ role }) => role === 'follower');
     expect(followers).toHaveLength(2);
     for (const { timeout, timers } of followers) {
       expect(timeout?.fixedMsMin).toBe(0);

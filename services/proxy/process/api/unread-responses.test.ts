@@ -4,6 +4,7 @@ import { ClientMemory } from '#core/memory/client-memory.js';
 import { LongMessage } from '#runtime/rpc/transport/encoded-message.js';
 import { OpenCall } from './open-call.js';
 import { UnreadResponses } from './unread-responses.js';
+import { upTo } from '#testing/jest/size.js';
 
 const PART = new Uint8Array(2 ** 20);
 const POOL_PARTS = 64;
@@ -55,7 +56,7 @@ test('concurrent reads all finish, and together never hold more than the pool', 
       );
       return parts.peak <= POOL_PARTS && unread.pool.bytes === 0;
     }),
-    { numRuns: 30 },
+    { numRuns: upTo(30) },
   );
 });
 

@@ -4,6 +4,7 @@ import { encode, splitFields, wrapInField, type MessageType } from '#core/protob
 import { anyMessage } from '#core/protobuf/testing/arbitraries.js';
 import { toJson, toJsonChunks } from './json-responses.js';
 import { referenceOf } from './testing/reference.js';
+import { upTo } from '#testing/jest/size.js';
 
 /** Gives each field its own part, also in nested messages. */
 function toParts(type: MessageType, message: Uint8Array): Uint8Array[] {
@@ -25,6 +26,6 @@ test.each(ALL_METHODS)('the JSON of a response of $name is that of protobufjs', 
         expect(JSON.parse([...toJsonChunks(response, parts, 0)].join(''))).toEqual(expected);
       }
     }),
-    { numRuns: 10 },
+    { numRuns: upTo(10) },
   );
 });

@@ -134,7 +134,11 @@ const ALLOWED = [
     ['tools', 'dashboard'],
     'The build runs before any TypeScript is compiled.',
   ]),
-  ['deploy', ['runtime'], 'A deployment installs the package, and does not load the services.'],
+  [
+    'deploy',
+    ['runtime', 'core/identity', 'core/text'],
+    'A deployment installs the package, and does not load the services.',
+  ],
 ];
 
 const folders = ALLOWED.map(([folder]) => folder);

@@ -13,10 +13,17 @@ Parameters:
     Type: String
     Description: The addresses that may use ssh, such as 203.0.113.7/32
     AllowedPattern: '(\d{1,3}\.){3}\d{1,3}/\d{1,2}'
+  AppGroup:
+    Type: String
+    Description: The id of a security group that may reach the proxies, or nothing
+    Default: ''
   Image:
     Type: AWS::SSM::Parameter::Value<AWS::EC2::Image::Id>
     Description: The public parameter that names the newest image of Ubuntu 24.04
     Default: /aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id
+
+Conditions:
+  HasApp: !Not [!Equals [!Ref AppGroup, '']]
 
 Resources:
   Key:
@@ -48,6 +55,15 @@ Resources:
       IpProtocol: tcp
       FromPort: 2379
       ToPort: 2379
+  AppToProxy:
+    Type: AWS::EC2::SecurityGroupIngress
+    Condition: HasApp
+    Properties:
+      GroupId: !GetAtt Group.GroupId
+      SourceSecurityGroupId: !Ref AppGroup
+      IpProtocol: tcp
+      FromPort: 2379
+      ToPort: 2379
   ProxyToNodes:
     Type: AWS::EC2::SecurityGroupIngress
     Properties:
@@ -75,6 +91,6 @@ Resources:
         SecurityGroupIds: [!GetAtt Group.GroupId]
         MetadataOptions: { HttpTokens: required }
         BlockDeviceMappings:
-          # Some accounts for courses allow no other type than gp2.
+          # Each write is a sync. gp3 allows 3,000 operations a second, and gp2 of this size only 100.
           - DeviceName: /dev/sda1
-            Ebs: { VolumeType: gp2, VolumeSize: 8, Encrypted: true, DeleteOnTermination: true }
+            Ebs: { VolumeType: gp3, VolumeSize: 8, Encrypted: true, DeleteOnTermination: true }

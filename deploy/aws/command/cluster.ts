@@ -1,43 +1,68 @@
 /** A cluster that `up` has made, and the way to its hosts: ssh, with the cluster's own key and configuration. */
+import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Cloud, Instance } from './cloud.js';
-import { readPlan, type Host, type Plan } from './plan.js';
+import process from 'node:process';
+import type { Ec2, Instance } from './ec2.js';
+import { FILES, isInstalled, readPlan, savePlan, type Host, type Plan } from './plan.js';
 import { COMMAND, Failure, run, type Output } from './terminal.js';
 
-export const KEY_FILE = 'ssh-key';
 /** The exit status of ssh if it gets no connection. */
 const SSH_FAILED = 255;
+/** Exit statuses of `relevo`: the cluster has refused the request; it accepts writes, but a node is not healthy. */
+const REFUSED = 2;
+const DEGRADED = [5, 6];
+
+/** Everybody can read the arguments of a process, so the login travels as a variable. Ubuntu's sshd accepts names that begin with LC_. */
+const LOGIN = 'LC_RELEVO_USER';
+const SSH_ENVIRONMENT = { ...process.env, [LOGIN]: process.env['RELEVO_USER'] };
+const TAKE_LOGIN = `[ -z "$${LOGIN}" ] || export RELEVO_USER="$${LOGIN}"; unset ${LOGIN}`;
 
 export class Cluster {
   #instances: readonly Instance[] = [];
 
   constructor(
-    readonly cloud: Cloud,
+    readonly ec2: Ec2,
     readonly plan: Plan,
   ) {}
 
   /** Throws a `Failure` if this machine has not made the cluster. */
-  static async open(cloud: Cloud): Promise<Cluster> {
-    const plan = readPlan(cloud.folder);
+  static async open(ec2: Ec2): Promise<Cluster> {
+    const plan = readPlan(ec2.folder);
     if (plan === null)
       throw new Failure(
-        `This machine has no cluster ${cloud.label}. To make one, run: ${COMMAND} up`,
+        `This machine has no cluster ${ec2.label}. To make one, run: ${COMMAND} up\n${ec2.describeOthers()}`,
       );
-    const cluster = new Cluster(cloud, plan);
+    const cluster = new Cluster(ec2, plan);
     await cluster.refresh();
     return cluster;
   }
 
+  get folder(): string {
+    return this.ec2.folder;
+  }
+
+  /** The host on which to run `relevo`: the client, else a proxy, else a node. */
+  get client(): string {
+    return (
+      this.plan.hosts.findLast((host) => this.runs(host) && isInstalled(host))?.name ?? 'proxy'
+    );
+  }
+
+  save(): void {
+    savePlan(this.folder, this.plan);
+  }
+
   /** The options with which ssh and scp know each host by its name. */
   get sshOptions(): string[] {
-    return ['-F', join(this.cloud.folder, 'ssh-config')];
+    return ['-F', join(this.folder, 'ssh-config')];
   }
 
   /** Lists the instances again, because their public addresses change at each start. */
   async refresh(): Promise<readonly Instance[]> {
-    this.#instances = await this.cloud.list();
-    const { folder } = this.cloud;
+    this.#instances = await this.ec2.list();
+    const { folder } = this;
     const hosts = this.plan.hosts.flatMap((host) => {
       const { id, publicAddress = null } = this.instanceOf(host) ?? {};
       // ssh remembers the host's key under the instance, because addresses come and go.
@@ -47,7 +72,7 @@ export class Cluster {
     });
     const shared = [
       'User ubuntu',
-      `IdentityFile "${join(folder, KEY_FILE)}"`,
+      `IdentityFile "${join(folder, FILES.sshKey)}"`,
       `UserKnownHostsFile "${join(folder, 'known-hosts')}"`,
       'IdentitiesOnly yes',
       'BatchMode yes',
@@ -55,6 +80,7 @@ export class Cluster {
       'ConnectTimeout 10',
       'ServerAliveInterval 15',
       'LogLevel ERROR',
+      `SendEnv ${LOGIN}`,
     ];
     const lines = [...hosts, 'Host *', ...shared.map((line) => `  ${line}`)];
     writeFileSync(join(folder, 'ssh-config'), `${lines.join('\n')}\n`);
@@ -64,7 +90,29 @@ export class Cluster {
   /** Throws a `Failure` if `up` has never come to its end. */
   requireFinished(): void {
     if (this.plan.hasServed) return;
-    throw new Failure(`The cluster ${this.cloud.label} is not finished. Run: ${COMMAND} up`);
+    throw new Failure(`The cluster ${this.ec2.label} is not finished. Run: ${COMMAND} up`);
+  }
+
+  /** Rejects with a `Failure` if the cluster has users, and RELEVO_USER lacks the role root. */
+  async requireRoot(): Promise<void> {
+    const { status, err } = await this.run(this.client, 'relevo user list');
+    if (status !== REFUSED) return;
+    throw new Failure(
+      `${err}This needs a user with the role root. Run \`export RELEVO_USER=root:PASSWORD\` with your password, and repeat the command.`,
+    );
+  }
+
+  /** A degraded cluster accepts writes, but has a node that is not healthy. */
+  async health(): Promise<'healthy' | 'degraded' | 'down'> {
+    if (!this.plan.hosts.some((host) => this.runs(host))) return 'down';
+    // This needs no login, and a wrong one must not look like an outage.
+    const { status } = await this.run(this.client, 'env -u RELEVO_USER relevo cluster');
+    if (status === 0) return 'healthy';
+    return DEGRADED.includes(status) ? 'degraded' : 'down';
+  }
+
+  runs(host: Host): boolean {
+    return this.instanceOf(host)?.state === 'running';
   }
 
   /** Returns undefined if the instance is terminated, or was never launched. */
@@ -79,28 +127,65 @@ export class Cluster {
     if (host === undefined) throw new Failure(`There is no host ${name}. The hosts are ${names}.`);
     const instance = this.instanceOf(host);
     if (instance?.state === 'running') return instance;
+    throw new Failure(this.explainAbsence(host));
+  }
+
+  /** Says why the host does not run, and what to do. */
+  explainAbsence(host: Host): string {
+    const instance = this.instanceOf(host);
     const isGone = instance === undefined || instance.state === 'shutting-down';
     const remedy = isGone && this.plan.hasServed ? 'replace' : 'up';
-    throw new Failure(
-      `${name} ${isGone ? 'has no instance' : `is ${instance.state}`}. Run: ${COMMAND} ${remedy}`,
-    );
+    return `${host.name} ${isGone ? 'has no instance' : `is ${instance.state}`}. Run: ${COMMAND} ${remedy}`;
   }
 
-  /** Runs a line of the shell on a host. Throws a `Failure` if ssh does not reach it. */
+  /** Runs a line of the shell on a host, with this machine's RELEVO_USER. Throws a `Failure` if ssh does not reach it. */
   async run(name: string, line: string): Promise<Output> {
-    this.running(name);
-    const output = await run('ssh', [...this.sshOptions, name, line]);
+    const output = await run('ssh', this.#sshWords(name, line), { env: SSH_ENVIRONMENT });
     if (output.status !== SSH_FAILED) return output;
+    const remedy = this.plan.from === undefined ? 'up' : 'up --from off';
     throw new Failure(
-      `${output.err}ssh does not reach ${name}. If your own address has changed, run: ${COMMAND} up`,
+      `${output.err}ssh does not reach ${name}. If your own address has changed, run: ${COMMAND} ${remedy}`,
     );
   }
 
-  /** Like `run`, but returns the standard output, and throws a `Failure` if the line fails. */
-  async must(name: string, line: string): Promise<string> {
+  /** Like `run`, but returns the standard output, and throws a `Failure` if the line fails. `what` describes it for the error. */
+  async must(name: string, line: string, what = `\`${line}\``): Promise<string> {
     const { status, out, err } = await this.run(name, line);
     if (status !== 0)
-      throw new Failure(`On ${name}, \`${line}\` has failed:\n${`${out}${err}`.trimEnd()}`);
+      throw new Failure(`On ${name}, ${what} has failed:\n${`${out}${err}`.trimEnd()}`);
     return out;
+  }
+
+  /** Starts a line as `run` does, and returns the process of ssh. `options` are for ssh. */
+  spawn(
+    name: string,
+    line: string,
+    stdio: StdioOptions,
+    options: readonly string[] = [],
+  ): ChildProcess {
+    return spawn('ssh', [...options, ...this.#sshWords(name, line)], {
+      stdio,
+      env: SSH_ENVIRONMENT,
+    });
+  }
+
+  /** Runs a line with the user's input and output, and returns its exit status. */
+  async runInTerminal(
+    name: string,
+    line: string,
+    options: readonly string[] = [],
+  ): Promise<number> {
+    // The exit status of a session cannot tell a failed connection from Ctrl+C, so this tries one first.
+    await this.run(name, 'true');
+    // With a terminal, Ctrl+C reaches the remote command. Without one, its input and output stay unchanged.
+    const terminal = process.stdin.isTTY && process.stdout.isTTY ? ['-t'] : [];
+    const ssh = this.spawn(name, line, 'inherit', [...terminal, ...options]);
+    const [status] = (await once(ssh, 'close')) as [number | null];
+    return status ?? 1;
+  }
+
+  #sshWords(name: string, line: string): string[] {
+    this.running(name);
+    return [...this.sshOptions, name, `${TAKE_LOGIN}; ${line}`];
   }
 }

@@ -1,25 +1,42 @@
 /** A cluster in an AWS account. Its instances carry a tag with its name, so `down` finds each, whoever launched it. */
+import { existsSync, readdirSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { callAws, findRegion } from './aws.js';
-import type { Cloud, Instance, Launch } from './cloud.js';
-import { Stack } from './stack.js';
+import { FILES, type Choices } from './plan.js';
+import { Stack, TAG } from './stack.js';
 import { COMMAND, Failure, until } from './terminal.js';
 
-const TAG = 'relevo-cluster';
 const ZONES = 3;
-/** "Running On-Demand Standard instances", in vCPUs. */
-const VCPU_QUOTA = 'L-1216C47A';
 const CHECK_IP = 'https://checkip.amazonaws.com';
+/** It has a folder ACCOUNT-REGION-NAME for each cluster that this machine has made. */
+const HOME = join(homedir(), '.relevo', 'aws');
 
-export interface Ec2Options {
+export interface Selection {
   /** The name of the stack. */
   readonly name: string;
   readonly region?: string | undefined;
-  /** The CIDR block that may use ssh. The default is the public address of this machine. */
-  readonly from?: string | undefined;
+}
+
+export interface Instance {
+  readonly id: string;
+  /** Terminated instances are never listed. */
+  readonly state: 'pending' | 'running' | 'stopping' | 'stopped' | 'shutting-down';
+  readonly zone: string;
+  /** It changes at each start. It is null while the instance is stopped. */
+  readonly publicAddress: string | null;
+}
+
+interface Launch {
+  readonly name: string;
+  readonly type: string;
+  readonly subnet: string;
+  /** The private address. Without one, AWS chooses. */
+  readonly address?: string | undefined;
+  /** A launch with the same token returns the same instance, so an interrupted one can be repeated. */
+  readonly token: string;
 }
 
 interface Described {
@@ -32,66 +49,80 @@ interface Described {
 
 interface Subnet {
   readonly SubnetId: string;
+  readonly VpcId: string;
   readonly AvailabilityZone: string;
   readonly MapPublicIpOnLaunch: boolean;
 }
 
-export class Ec2 implements Cloud {
+/** All methods reject with a `Failure` that names the remedy. */
+export class Ec2 {
+  /** For messages, such as `relevo in eu-west-1`. */
   readonly label: string;
+  /** The folder on this machine with the cluster's plan and secrets. */
   readonly folder: string;
   readonly #stack: Stack;
 
   private constructor(
-    private readonly options: Ec2Options,
-    private readonly region: string,
-    account: string,
+    private readonly name: string,
+    readonly region: string,
+    private readonly account: string,
   ) {
-    this.label = `${options.name} in ${region}`;
-    this.folder = join(homedir(), '.relevo', 'aws', `${account}-${region}-${options.name}`);
-    this.#stack = new Stack(region, options.name);
+    this.label = `${name} in ${region}`;
+    this.folder = join(HOME, `${account}-${region}-${name}`);
+    this.#stack = new Stack(region, name);
   }
 
-  /** Checks the region and the credentials. */
-  static async open(options: Ec2Options): Promise<Ec2> {
-    const region = options.region ?? (await findRegion(process.env));
-    const { Account } = await callAws<{ Account: string }>(region, 'sts get-caller-identity');
-    return new Ec2(options, region, Account);
+  /** Checks the credentials. Without a region, it takes that of this machine's cluster with this name, or else the user's default. */
+  static async open({ name, region }: Selection): Promise<Ec2> {
+    const named = listKnown().filter((known) => known.name === name);
+    const anyRegion = region ?? named[0]?.region ?? (await findRegion(process.env));
+    const { Account } = await callAws<{ Account: string }>(anyRegion, 'sts get-caller-identity');
+    const regions = named.filter(({ account }) => account === Account).map((known) => known.region);
+    if (region === undefined && regions.length > 1)
+      throw new Failure(
+        `You have several clusters ${name}. Add --region ${regions.join(' or --region ')}`,
+      );
+    return new Ec2(name, region ?? regions[0] ?? (await findRegion(process.env)), Account);
   }
 
-  async chooseType(hostCount: number): Promise<string> {
-    const options = { 'service-code': 'ec2', 'quota-code': VCPU_QUOTA };
-    // Many accounts may not read their quotas. The launch then shows whether they suffice.
-    const answer = await callAws<{ Quota: { Value: number } }>(
-      this.region,
-      'service-quotas get-service-quota',
-      options,
-    ).catch(() => null);
-    const vcpus = answer?.Quota.Value ?? Infinity;
-    // A t3.micro has two vCPUs, and a t2.micro one.
-    if (vcpus >= hostCount) return vcpus >= 2 * hostCount ? 't3.micro' : 't2.micro';
+  /** For a user who has selected a cluster that does not exist. */
+  describeOthers(): string {
+    const others = listKnown().map(
+      ({ account, region, name }) =>
+        `\n  --region ${region} --name ${name}${account === this.account ? '' : ` (in the account ${account})`}`,
+    );
+    return others.length === 0
+      ? 'A cluster in another region or with another name needs --region or --name.'
+      : `These options select the clusters that this machine has made:${others.join('')}`;
+  }
+
+  /** Returns the id of the security group with this id or name in the default VPC. */
+  async findGroup(group: string): Promise<string> {
+    const [{ VpcId }] = await this.#defaultSubnets();
+    const { SecurityGroups } = await this.#call<{
+      SecurityGroups: { GroupId: string; GroupName: string }[];
+    }>('describe-security-groups', { filters: `Name=vpc-id,Values=${VpcId}` });
+    const found = SecurityGroups.find(({ GroupId, GroupName }) =>
+      [GroupId, GroupName].includes(group),
+    );
+    if (found !== undefined) return found.GroupId;
+    const names = SecurityGroups.map(({ GroupName }) => GroupName).join(', ');
     throw new Failure(
-      `Your quota in ${this.region} is ${vcpus} vCPUs, but ${hostCount} hosts need at least ${hostCount}. ` +
-        'Raise "Running On-Demand Standard instances" in Service Quotas, or try another --region.',
+      `The default VPC of ${this.region} has no security group ${group}. Its groups are: ${names}`,
     );
   }
 
+  /** Returns the default subnets of three zones that offer this type. */
   async findSubnets(type: string): Promise<string[]> {
-    const { Subnets } = await this.#call<{ Subnets: Subnet[] }>('describe-subnets', {
-      filters: 'Name=default-for-az,Values=true',
-    });
-    if (Subnets.length === 0) {
-      throw new Failure(
-        `${this.region} has no default VPC. Create it with: aws ec2 create-default-vpc --region ${this.region}`,
-      );
-    }
+    const subnets = await this.#defaultSubnets();
     const offered = await this.#call<{ InstanceTypeOfferings: { Location: string }[] }>(
       'describe-instance-type-offerings',
       { 'location-type': 'availability-zone', filters: `Name=instance-type,Values=${type}` },
     );
     const zones = offered.InstanceTypeOfferings.map(({ Location }) => Location);
-    const usable = Subnets.filter(
-      (subnet) => subnet.MapPublicIpOnLaunch && zones.includes(subnet.AvailabilityZone),
-    ).sort((a, b) => a.AvailabilityZone.localeCompare(b.AvailabilityZone));
+    const usable = subnets
+      .filter((subnet) => subnet.MapPublicIpOnLaunch && zones.includes(subnet.AvailabilityZone))
+      .sort((a, b) => a.AvailabilityZone.localeCompare(b.AvailabilityZone));
     if (usable.length >= ZONES) return usable.slice(0, ZONES).map(({ SubnetId }) => SubnetId);
     throw new Failure(
       `The nodes need ${ZONES} zones with ${type} and a public default subnet, but ${this.region} has ${usable.length}. ` +
@@ -99,18 +130,21 @@ export class Ec2 implements Cloud {
     );
   }
 
+  /** Rejects if a stack of this name exists, but is not a cluster. */
   async hasStack(): Promise<boolean> {
     return (await this.#stack.describe()) !== null;
   }
 
-  async prepareStack(publicKey: string): Promise<void> {
-    await this.#stack.prepare(publicKey, this.options.from ?? `${await findOwnAddress()}/32`);
+  /** Creates the stack, or changes who may reach the hosts. */
+  async prepareStack(publicKey: string, { from, appGroup = '' }: Choices): Promise<void> {
+    const SshFrom = from ?? `${await findOwnAddress()}/32`;
+    await this.#stack.prepare({ PublicKey: publicKey, SshFrom, AppGroup: appGroup });
   }
 
   async list(): Promise<Instance[]> {
     const { Reservations } = await this.#call<{ Reservations: { Instances: Described[] }[] }>(
       'describe-instances',
-      { filters: `Name=tag:${TAG},Values=${this.options.name}` },
+      { filters: `Name=tag:${TAG},Values=${this.name}` },
     );
     return Reservations.flatMap(({ Instances }) => Instances).flatMap(
       ({ InstanceId: id, State: { Name: state }, Placement, PublicIpAddress = null }) =>
@@ -120,13 +154,14 @@ export class Ec2 implements Cloud {
     );
   }
 
+  /** Returns the id and the private address. The instance may be missing from `list` for a while. */
   async launch({ name, type, subnet, address, token }: Launch) {
     const Tags = [
       { Key: 'Name', Value: name },
-      { Key: TAG, Value: this.options.name },
+      { Key: TAG, Value: this.name },
     ];
     const options = {
-      'launch-template': `LaunchTemplateName=${this.options.name}`,
+      'launch-template': `LaunchTemplateName=${this.name}`,
       'instance-type': type,
       'subnet-id': subnet,
       'private-ip-address': address,
@@ -148,10 +183,23 @@ export class Ec2 implements Cloud {
     await this.#call('start-instances', { 'instance-ids': ids });
   }
 
+  /** EC2 first shuts the systems down in order. */
   async terminate(ids: readonly string[]): Promise<void> {
     await this.#call('terminate-instances', { 'instance-ids': ids });
   }
 
+  /** Terminates the instance without a shutdown. Returns false, and does nothing, if the `aws` command is too old for that. */
+  async cutPower(id: string): Promise<boolean> {
+    try {
+      await this.#call('terminate-instances', { 'instance-ids': id, 'skip-os-shutdown': [] });
+      return true;
+    } catch (error) {
+      if (String(error).includes('Unknown options: --skip-os-shutdown')) return false;
+      throw error;
+    }
+  }
+
+  /** Terminates all instances of the cluster, deletes its stack, and waits until they are gone. */
   async remove(): Promise<void> {
     const terminateAll = async (): Promise<boolean> => {
       const instances = await this.list();
@@ -164,9 +212,28 @@ export class Ec2 implements Cloud {
     await this.#stack.delete(terminateAll);
   }
 
+  async #defaultSubnets(): Promise<[Subnet, ...Subnet[]]> {
+    const { Subnets } = await this.#call<{ Subnets: Subnet[] }>('describe-subnets', {
+      filters: 'Name=default-for-az,Values=true',
+    });
+    const [first, ...others] = Subnets;
+    if (first !== undefined) return [first, ...others];
+    throw new Failure(
+      `${this.region} has no default VPC. Create it with: aws ec2 create-default-vpc --region ${this.region}`,
+    );
+  }
+
   #call<Answer>(call: string, options: Parameters<typeof callAws>[2]): Promise<Answer> {
     return callAws(this.region, `ec2 ${call}`, options);
   }
+}
+
+/** Lists the clusters that this machine has made. */
+function listKnown() {
+  return (existsSync(HOME) ? readdirSync(HOME) : []).flatMap((folder) => {
+    const [, account, region, name] = /^(\d+)-([a-z-]+\d+)-(.+)$/.exec(folder) ?? [];
+    return existsSync(join(HOME, folder, FILES.plan)) ? { account, region, name } : [];
+  });
 }
 
 async function findOwnAddress(): Promise<string> {

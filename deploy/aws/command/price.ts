@@ -8,8 +8,8 @@ const INSTANCES: Readonly<Record<string, number>> = {
   't3.medium': 0.0416,
 };
 const PUBLIC_ADDRESS = 0.005;
-/** 8 GiB of gp2, at 0.10 for a GiB and a month of 730 hours. */
-const DISK = (8 * 0.1) / 730;
+/** 8 GiB of gp3, at 0.08 for a GiB and a month of 730 hours. */
+const DISK = (8 * 0.08) / 730;
 
 export function describePrice({ type, hosts }: Plan): string {
   const instance = INSTANCES[type];

@@ -1,9 +1,10 @@
 /** The CloudFormation stack of a cluster (../template.yaml). It has no instance and no data, so a failed one is simply made again. */
 import { readFileSync } from 'node:fs';
-import { BlockList } from 'node:net';
 import { callAws, explain } from './aws.js';
 import { Failure, until } from './terminal.js';
 
+/** The stack and each instance have this tag, with the name of the cluster. */
+export const TAG = 'relevo-cluster';
 /** npm runs the command in the root of the repository. */
 const TEMPLATE = 'deploy/aws/template.yaml';
 const MINUTES_MAX = 15;
@@ -12,6 +13,7 @@ const USABLE = /^(?:CREATE_COMPLETE|UPDATE_.*)$/;
 
 interface Description {
   readonly StackStatus: string;
+  readonly Tags?: readonly { Key: string }[];
   readonly Parameters?: readonly { ParameterKey: string; ParameterValue: string }[];
 }
 
@@ -26,29 +28,46 @@ export class Stack {
     private readonly name: string,
   ) {}
 
-  /** Returns null if the stack does not exist. */
+  /** Returns null if the stack does not exist. Each change begins here, so this rejects a stack that the command has not made. */
   async describe(): Promise<Description | null> {
-    try {
-      return (await this.#call<{ Stacks: Description[] }>('describe-stacks')).Stacks[0] ?? null;
-    } catch (error) {
-      if (error instanceof Failure && error.message.includes('does not exist')) return null;
-      throw error;
-    }
+    const stack = await this.#call<{ Stacks: Description[] }>('describe-stacks').then(
+      ({ Stacks }) => Stacks[0] ?? null,
+      (error: unknown) => {
+        if (error instanceof Failure && error.message.includes('does not exist')) return null;
+        throw error;
+      },
+    );
+    if (stack === null || stack.Tags?.some(({ Key }) => Key === TAG) === true) return stack;
+    throw new Failure(
+      `The stack ${this.name} in ${this.region} is not a Relevo cluster, so it stays as it is. Choose another --name.`,
+    );
   }
 
-  /** Creates the stack, or changes its rule for ssh if that does not include `sshFrom`, a CIDR block. */
-  async prepare(publicKey: string, sshFrom: string): Promise<void> {
+  /** Creates the stack, or updates it if it has other parameters. The template describes them. */
+  async prepare(
+    parameters: Readonly<Record<'PublicKey' | 'SshFrom' | 'AppGroup', string>>,
+  ): Promise<void> {
     const stack = await this.#settle();
+    const current = (name: string) =>
+      stack?.Parameters?.find(({ ParameterKey }) => ParameterKey === name)?.ParameterValue ?? '';
+    if (stack !== null && current('PublicKey') !== parameters.PublicKey)
+      throw new Failure(
+        `Another machine has made the cluster ${this.name}. Use that machine, or choose another --name.`,
+      );
     const isUsable = stack !== null && USABLE.test(stack.StackStatus);
-    if (isUsable && allowsSsh(stack, sshFrom)) return;
+    const wanted = Object.entries(parameters);
+    if (isUsable && wanted.every(([name, value]) => current(name) === value)) return;
     if (stack !== null && !isUsable) await this.delete();
-    console.log(`${isUsable ? 'Updating' : 'Creating'} the stack, with ssh from ${sshFrom} ...`);
+    console.log(
+      `${isUsable ? 'Updating' : 'Creating'} the stack, with ssh from ${parameters.SshFrom} ...`,
+    );
     await this.#call(isUsable ? 'update-stack' : 'create-stack', {
       'template-body': readFileSync(TEMPLATE, 'utf8'),
-      parameters: JSON.stringify([
-        { ParameterKey: 'PublicKey', ParameterValue: publicKey },
-        { ParameterKey: 'SshFrom', ParameterValue: sshFrom },
-      ]),
+      parameters: JSON.stringify(
+        wanted.map(([ParameterKey, ParameterValue]) => ({ ParameterKey, ParameterValue })),
+      ),
+      // An update keeps the tags.
+      tags: isUsable ? undefined : `Key=${TAG},Value=${this.name}`,
     });
     const status = (await this.#settle())?.StackStatus;
     if (status !== 'CREATE_COMPLETE' && status !== 'UPDATE_COMPLETE') throw await this.#explain();
@@ -84,17 +103,7 @@ export class Stack {
     );
   }
 
-  #call<Answer>(call: string, options: Record<string, string> = {}): Promise<Answer> {
+  #call<Answer>(call: string, options: Record<string, string | undefined> = {}): Promise<Answer> {
     return callAws(this.region, `cloudformation ${call}`, { 'stack-name': this.name, ...options });
   }
-}
-
-/** A wider block, which the user has given earlier with --from, stays while this machine is in it. */
-function allowsSsh({ Parameters = [] }: Description, wanted: string): boolean {
-  const allowed = Parameters.find(({ ParameterKey }) => ParameterKey === 'SshFrom')?.ParameterValue;
-  if (allowed === undefined || !wanted.endsWith('/32')) return allowed === wanted;
-  const [network = '', prefix] = allowed.split('/');
-  const block = new BlockList();
-  block.addSubnet(network, Number(prefix));
-  return block.check(wanted.replace('/32', ''));
 }

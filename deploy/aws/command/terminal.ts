@@ -1,12 +1,16 @@
 /** How the commands talk to the user, run other programs, and wait. */
-import { spawn } from 'node:child_process';
+import { spawn, type SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
+import { resolve } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { splitArguments } from './arguments.js';
 
-/** The command as the user types it. */
-export const COMMAND = 'npm run aws --';
+export const ARGUMENTS = splitArguments(process.argv.slice(2));
+
+/** The start of each printed command. It has the user's --region and --name, so it means the same cluster. */
+export const COMMAND = ['npm run aws --', ...ARGUMENTS.selection].join(' ');
 
 /** A failure that the user can solve. Its message says how. */
 export class Failure extends Error {}
@@ -18,9 +22,15 @@ export interface Output {
   readonly err: string;
 }
 
+type RunOptions = Pick<SpawnOptions, 'cwd' | 'env'>;
+
 /** Runs a program, and collects its output. Rejects only if the program is missing. */
-export async function run(program: string, words: readonly string[]): Promise<Output> {
-  const child = spawn(program, words, { stdio: ['ignore', 'pipe', 'pipe'] });
+export async function run(
+  program: string,
+  words: readonly string[],
+  options: RunOptions = {},
+): Promise<Output> {
+  const child = spawn(program, words, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
   let [out, err] = ['', ''];
   child.stdout.setEncoding('utf8').on('data', (text: string) => (out += text));
   child.stderr.setEncoding('utf8').on('data', (text: string) => (err += text));
@@ -29,17 +39,21 @@ export async function run(program: string, words: readonly string[]): Promise<Ou
 }
 
 /** Like `run`, but returns the standard output, and rejects if the program fails. `what` describes it for the error. */
-export async function must(what: string, program: string, words: readonly string[]) {
-  const { status, out, err } = await run(program, words);
+export async function must(
+  what: string,
+  program: string,
+  words: readonly string[],
+  options?: RunOptions,
+) {
+  const { status, out, err } = await run(program, words, options);
   if (status !== 0) throw new Failure(`${what} has failed:\n${`${out}${err}`.trimEnd()}`);
   return out;
 }
 
-/** Runs a program in the user's terminal, and returns its exit status. */
-export async function runInTerminal(program: string, words: readonly string[]): Promise<number> {
-  const child = spawn(program, words, { stdio: 'inherit' });
-  const [status] = (await once(child, 'close').catch(explainMissing(program))) as [number | null];
-  return status ?? 1;
+/** Runs the command `relevo` of this clone, like `must`. */
+export function relevo(words: readonly string[], options?: RunOptions): Promise<string> {
+  const program = resolve('dist/services/client/main.js');
+  return must(`relevo ${words[0]}`, process.execPath, [program, ...words], options);
 }
 
 const explainMissing = (program: string) => (): never => {
@@ -47,8 +61,14 @@ const explainMissing = (program: string) => (): never => {
   throw new Failure(`The program ${program} is missing. Install it from ${source}.`);
 };
 
+export interface Consent {
+  /** The option --yes. */
+  readonly yes?: true;
+}
+
 /** Throws a `Failure` unless the user agrees. */
-export async function confirm(question: string): Promise<void> {
+export async function confirm(question: string, { yes }: Consent): Promise<void> {
+  if (yes) return;
   if (!process.stdin.isTTY)
     throw new Failure(`${question} To agree without a terminal, add --yes.`);
   const lines = createInterface({ input: process.stdin, output: process.stdout });
@@ -62,14 +82,15 @@ const POLL_MS = 2_000;
 /** Calls `look` until it returns neither null nor false. After this many minutes, it throws a `Failure` with `complaint`. */
 export async function until<Value>(
   minutes: number,
-  complaint: string,
+  complaint: string | (() => string),
   look: () => Promise<Value | null | false>,
 ): Promise<Value> {
   const deadline = performance.now() + minutes * 60_000;
   while (true) {
     const value = await look();
     if (value !== null && value !== false) return value;
-    if (performance.now() > deadline) throw new Failure(complaint);
+    if (performance.now() > deadline)
+      throw new Failure(typeof complaint === 'string' ? complaint : complaint());
     await sleep(POLL_MS);
   }
 }

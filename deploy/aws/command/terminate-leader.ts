@@ -35,7 +35,7 @@ export async function terminateLeader(cluster: Cluster): Promise<number> {
     if (probe.exitCode !== null)
       throw new Failure('The probe has ended, so nothing was terminated.');
     console.log(`Terminating ${leader} (${id}) ...`);
-    await cluster.cloud.terminate([id]);
+    await cluster.ec2.terminate([id]);
     await until(5, `No other node leads. See: ${COMMAND} status`, async () => {
       return ![null, leader].includes(await findLeader(cluster));
     });

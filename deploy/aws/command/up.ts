@@ -1,227 +1,221 @@
-/**
- * `up` and `replace`: the steps of docs/ec2.md. Each step does only what the plan still lacks. None terminates an instance,
- * and none installs on a host again.
- */
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
-import process from 'node:process';
-import type { Cloud } from './cloud.js';
-import { Cluster, KEY_FILE } from './cluster.js';
-import { createPlan, findMissing, nodesOf, readPlan, savePlan, type Host } from './plan.js';
-import { describePrice } from './price.js';
-import { COMMAND, confirm, Failure, must, run, until } from './terminal.js';
-
-export interface UpOptions {
-  readonly nodes?: string;
-  readonly type?: string;
-  readonly yes?: true;
-}
+/** `up`, `replace` and `upgrade`. Each changes the plan, and then does only what the hosts still lack. None terminates an instance. */
+import { isDeepStrictEqual } from 'node:util';
+import { PROGRAM } from '#core/identity/versions.js';
+import { waitForArchive } from './backup.js';
+import type { Cluster } from './cluster.js';
+import type { Ec2 } from './ec2.js';
+import {
+  APP,
+  buildRelease,
+  certificatesOf,
+  describeInstallation,
+  makeCertificates,
+  matchHost,
+} from './installation.js';
+import { launchHosts, startHosts } from './instances.js';
+import { findLostNodes, isInstalled, namesOf, nodesOf, type Host } from './plan.js';
+import { planCluster, type UpOptions } from './planning.js';
+import { chooseSurvivor, recoverFrom } from './recovery.js';
+import { describeApp } from './status.js';
+import { COMMAND, Failure, until, type Consent } from './terminal.js';
 
 const NEXT_COMMANDS = [
-  ['ssh client relevo get greeting', 'read the key'],
-  ['terminate-leader', 'terminate the leader while the client writes'],
-  ['files', 'compare keys.txt of the nodes'],
+  ['client', 'open the prompt of the client'],
+  ['terminate-leader', "cut the leader's power while the client writes"],
+  ['files', 'read the data files of the nodes'],
   ['replace', 'launch a new instance for each lost one'],
   ['dashboard', 'open a tunnel to the dashboard'],
   ['down', 'remove everything; until then, it costs money'],
 ] as const;
 
-/** Makes the cluster, finishes it, or starts its stopped instances. A lost host of a cluster that has served stays lost. */
-export async function up(cloud: Cloud, options: UpOptions): Promise<void> {
-  const cluster = await openOrPlan(cloud, options);
-  await bringUp(cluster, !cluster.plan.hasServed).catch((error: unknown) => {
+/** Makes, finishes, changes or starts the cluster. A lost host of a cluster that has served stays lost. */
+export async function up(ec2: Ec2, options: UpOptions): Promise<void> {
+  const cluster = await planCluster(ec2, options);
+  const { plan } = cluster;
+  try {
+    // This comes before the launch, so that a failed build costs nothing.
+    await releaseOf(cluster);
+    const missing = await startHosts(cluster);
+    if (plan.hasServed)
+      refuseLost(
+        cluster,
+        missing.filter((host) => host.instanceId !== undefined),
+      );
+    await launchHosts(cluster, missing);
+    await matchCluster(cluster);
+  } catch (error) {
     if (
       error instanceof Failure &&
-      cluster.plan.hosts.some((host) => host.instanceId !== undefined)
+      !plan.hasServed &&
+      plan.hosts.some((host) => host.instanceId !== undefined)
     )
       error.message += `\nThe instances cost money until you run: ${COMMAND} down`;
     throw error;
-  });
+  }
+  if (plan.appGroup !== undefined) console.log(`\n${describeApp(cluster)}`);
   console.log('\nNext:');
-  for (const [words, what] of NEXT_COMMANDS) console.log(`  ${COMMAND} ${words.padEnd(32)}${what}`);
+  for (const [words, what] of NEXT_COMMANDS) console.log(`  ${COMMAND} ${words.padEnd(20)}${what}`);
 }
 
-export async function replace(cloud: Cloud): Promise<void> {
-  const cluster = await Cluster.open(cloud);
+/** Launches and installs a new instance for each terminated one. */
+export async function replace(cluster: Cluster, consent: Consent): Promise<void> {
+  const { plan } = cluster;
   cluster.requireFinished();
-  await bringUp(cluster, true);
+  const missing = await startHosts(cluster);
+  const lost = findLostNodes(plan, missing);
+  const isLost =
+    plan.recovery === undefined
+      ? 2 * lost.length > nodesOf(plan).length
+      : lost.some(({ name }) => name === plan.recovery?.survivor);
+  // An interrupted run may have given the data to a new node, without noting that.
+  if (isLost && (await cluster.health()) === 'down') await chooseSurvivor(cluster, lost, consent);
+  if (plan.recovery?.step === 'chosen') await recoverFrom(cluster, plan.recovery.survivor);
+  // A missing login must show before a new instance costs money.
+  else if (lost.length > 0) await cluster.requireRoot();
+  await launchHosts(cluster, missing);
+  await matchCluster(cluster);
 }
 
-async function bringUp(cluster: Cluster, launchesMissing: boolean): Promise<void> {
-  const { cloud, plan } = cluster;
-  // This comes before the launch, so that a failed build costs nothing.
-  const artefact = await buildArtefact(cloud.folder);
-  const lost = await launchHosts(cluster, launchesMissing);
-  const hosts = plan.hosts.filter((host) => !lost.includes(host));
-  console.log('Waiting for ssh ...');
-  await Promise.all(hosts.map((host) => waitForSsh(cluster, host)));
-  await installHosts(
-    cluster,
-    hosts.filter((host) => host.installedOn !== host.instanceId),
-    artefact,
-  );
-  if (lost.length > 0) {
-    const names = lost.map(({ name }) => name).join(' and ');
-    throw new Failure(`The other hosts run, but ${names} has no instance. Run: ${COMMAND} replace`);
-  }
-  const doctor = `The cluster is not healthy. To see why, run: ${COMMAND} ssh client relevo doctor`;
-  await until(2, doctor, () => isHealthy(cluster));
-  if (!plan.hasServed) {
-    const answer = await cluster.must('client', 'relevo set greeting hello');
-    console.log(`relevo set greeting hello: ${answer.trim()}`);
-    plan.hasServed = true;
-    savePlan(cloud.folder, plan);
-  }
-  console.log(`The cluster ${cloud.label} is healthy, with ${nodesOf(plan).length} nodes.`);
-}
-
-/** Returns the cluster that exists. Otherwise it says the price, asks, and saves a new plan and key. */
-export async function openOrPlan(cloud: Cloud, options: UpOptions): Promise<Cluster> {
-  const { folder, label } = cloud;
-  if (await cloud.hasStack()) {
-    const plan = readPlan(folder);
-    if (plan === null) {
-      throw new Failure(
-        `The stack ${label} exists, but its key is not in ${folder}. Use the machine that made it, or choose another --name.`,
-      );
-    }
-    const { type = plan.type, nodes = nodesOf(plan).length } = options;
-    if (type === plan.type && Number(nodes) === nodesOf(plan).length)
-      return new Cluster(cloud, plan);
+/** Gives this clone's release and new certificates to one host after the other. New hosts get that release only when all others have it. */
+export async function upgrade(cluster: Cluster): Promise<void> {
+  const { folder, plan } = cluster;
+  cluster.requireFinished();
+  if (plan.protocol !== PROGRAM.protocol) {
     throw new Failure(
-      `The cluster ${label} has ${nodesOf(plan).length} nodes of the type ${plan.type}. For another one, first run: ${COMMAND} down`,
+      `The cluster speaks version ${plan.protocol} of the protocol, and this clone version ${PROGRAM.protocol}, so they cannot run together. ` +
+        'Make a backup, and restore it into a new cluster: see docs/ec2.md#back-up-and-restore',
     );
   }
-  const nodeCount = Number(options.nodes ?? 3);
-  const type = options.type ?? (await cloud.chooseType(nodeCount + 2));
-  const plan = createPlan(nodeCount, type, await cloud.findSubnets(type));
-  console.log(
-    `${label}: ${nodeCount} nodes in three zones, a proxy and a client.\n${describePrice(plan)}`,
+  refuseLost(
+    cluster,
+    plan.hosts.filter((host) => cluster.instanceOf(host) === undefined || !isInstalled(host)),
   );
-  if (options.yes !== true) await confirm('Launch them?');
+  await startHosts(cluster);
+  const release = await buildRelease(folder);
+  await makeCertificates(cluster, 'all');
+  await changeHosts(cluster, () => release);
+  plan.release = release;
+  cluster.save();
   console.log(
-    `They cost money until \`${COMMAND} down\`, also after Ctrl+C. To continue then, run \`up\` again.`,
+    `All hosts have release ${PROGRAM.release} (${release.slice(0, 12)}), and certificates for another year.`,
   );
-  // Without a stack there are no instances, so these files belong to a cluster that is gone.
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const key = ['-q', '-t', 'ed25519', '-N', '', '-C', 'relevo', '-f', join(folder, KEY_FILE)];
-  await must('Making the ssh key', 'ssh-keygen', key);
-  savePlan(folder, plan);
-  return new Cluster(cloud, plan);
+  if (plan.appGroup !== undefined)
+    console.log(
+      `Give your program its new certificate: ${certificatesOf(folder, { name: APP, role: 'client' })}`,
+    );
+  await finish(cluster);
 }
 
-/** Resolves when the instances run. Returns the hosts that it has left without one. */
-export async function launchHosts(cluster: Cluster, launchesMissing: boolean): Promise<Host[]> {
-  const { cloud, plan } = cluster;
-  await cloud.prepareStack(readFileSync(join(cloud.folder, `${KEY_FILE}.pub`), 'utf8').trim());
-  const again = 'The instances are still changing their state. Run the same command again.';
-  // Until an instance has ended, it keeps its address and its vCPUs. Until it has stopped, it cannot start.
-  const instances = await until(10, again, async () => {
-    const all = await cluster.refresh();
-    const ending = all.filter(({ state }) => state === 'shutting-down' || state === 'stopping');
-    return ending.length === 0 && all;
-  });
-  const stopped = instances.filter(({ state }) => state === 'stopped').map(({ id }) => id);
-  if (stopped.length > 0) {
-    console.log(`Starting ${stopped.length} stopped instances ...`);
-    await cloud.start(stopped);
+function refuseLost({ plan }: Cluster, lost: readonly Host[]): void {
+  if (plan.recovery !== undefined)
+    throw new Failure(`A recovery is not finished. Run: ${COMMAND} replace`);
+  if (lost.length > 0)
+    throw new Failure(`The cluster has lost ${namesOf(lost)}. Run: ${COMMAND} replace`);
+}
+
+/** Returns the release for a new host. Only a new cluster gets that of this clone. */
+async function releaseOf(cluster: Cluster): Promise<string> {
+  cluster.plan.release ??= await buildRelease(cluster.folder);
+  cluster.save();
+  return cluster.plan.release;
+}
+
+/** All instances must run. An installed host keeps its release. */
+async function matchCluster(cluster: Cluster): Promise<void> {
+  const { plan } = cluster;
+  const release = await releaseOf(cluster);
+  const ownRelease = (host: Host) => host.installed?.release ?? release;
+  await makeCertificates(cluster, 'expiring');
+  const newHosts = plan.hosts.filter((host) => !isInstalled(host));
+  if (newHosts.length > 0) {
+    // A new node needs a majority of the others.
+    for (const host of plan.hosts)
+      if (host.isChanging && isInstalled(host)) await matchHost(cluster, host, ownRelease(host));
+    await installHosts(cluster, newHosts, release);
   }
-  const missing = findMissing(plan, instances);
-  for (const host of launchesMissing ? missing : []) {
-    const token = `${plan.id}-${host.name}-${host.instanceId ?? 'first'}`;
-    const { id, address } = await cloud.launch({ ...host, type: plan.type, token });
-    [host.instanceId, host.address] = [id, address];
-    savePlan(cloud.folder, plan);
-    console.log(`Launched ${host.name}: ${id}, ${address}`);
+  await changeHosts(cluster, ownRelease);
+  await finish(cluster);
+}
+
+async function installHosts(
+  cluster: Cluster,
+  hosts: readonly Host[],
+  release: string,
+): Promise<void> {
+  const { plan } = cluster;
+  const [first] = hosts;
+  // Empty nodes would form an empty cluster, so they come after the restored one.
+  if (plan.restore !== undefined && first !== undefined) {
+    await matchHost(cluster, first, release);
+    console.log(`Restored ${plan.restore.source} on ${first.name}.`);
+    [plan.restore, plan.isRestored] = [undefined, true];
+    noteInstalled(cluster, first, release);
   }
-  const lost = launchesMissing ? [] : missing;
-  await until(10, again, async () => {
-    await cluster.refresh();
-    return plan.hosts.every((host) => {
-      const instance = cluster.instanceOf(host);
-      if (instance?.state === 'shutting-down') {
-        throw new Failure(
-          `AWS is terminating ${host.name} (${instance.id}); the console says why. An account for a course may allow only nine instances.`,
-        );
-      }
-      return (
-        lost.includes(host) || (instance?.state === 'running' && instance.publicAddress !== null)
-      );
-    });
-  });
-  return lost;
-}
-
-async function isHealthy(cluster: Cluster): Promise<boolean> {
-  return (await cluster.run('client', 'relevo cluster')).status === 0;
-}
-
-async function waitForSsh(cluster: Cluster, { name }: Host): Promise<void> {
-  const complaint =
-    `ssh does not reach ${name}. Your network may block port 22, or use another address for it. ` +
-    `You can name the addresses, as in: ${COMMAND} up --from 203.0.113.0/24`;
-  await until(5, complaint, async () => {
-    return (await run('ssh', [...cluster.sshOptions, name, 'true'])).status === 0;
-  });
-}
-
-/** Returns the package for the hosts. A cluster keeps its first one, so that a new host gets the release of the others. */
-async function buildArtefact(folder: string): Promise<string> {
-  const find = () => readdirSync(folder).find((name) => name.endsWith('.tgz.sha256'));
-  if (find() === undefined) {
-    console.log('Building the artefact ...');
-    const words = ['tools/package/pack.js', '--no-types', '--out', folder];
-    await must('The build', process.execPath, words);
-  }
-  return join(folder, find()?.replace(/\.sha256$/, '') ?? '');
-}
-
-async function installHosts(cluster: Cluster, hosts: readonly Host[], artefact: string) {
-  const { cloud, plan } = cluster;
-  const nodes = nodesOf(plan);
-  const certificates = await makeCertificates(cluster);
+  // The others refuse a node with a new disk, because it has forgotten its votes. It must become a member again.
+  const refused = findLostNodes(plan, []);
   const install = async (host: Host): Promise<void> => {
-    const { name, role } = host;
-    const folder = join(
-      certificates,
-      { node: 'nodes', proxy: 'proxies', client: 'clients' }[role],
-      name,
-    );
-    const files = [artefact, `${artefact}.sha256`, 'deploy/aws/instance/install.sh', folder];
-    await must(`The copy to ${name}`, 'scp', [...cluster.sshOptions, '-r', ...files, `${name}:`]);
-    const targets = role === 'client' ? plan.hosts.filter((each) => each.role === 'proxy') : nodes;
-    const addresses = targets.map(({ address }) => address).join();
-    const nodeRole = plan.hasServed ? 'follower --join' : host === nodes[0] ? 'leader' : 'follower';
-    const words = `${role === 'node' ? nodeRole : role} ${addresses} --certificates ${name}`;
-    await cluster.must(name, `sudo bash install.sh ${words} && rm -r ${name}`);
-    console.log(`Installed ${name}.`);
+    await matchHost(cluster, host, release);
+    if (!refused.includes(host)) noteInstalled(cluster, host, release);
+    console.log(`Installed ${host.name}.`);
   };
   // All installations must have ended before a failure ends this program, or the next run would meet them.
-  const results = await Promise.allSettled(hosts.map(install));
+  const results = await Promise.allSettled(hosts.filter((host) => !isInstalled(host)).map(install));
   for (const result of results) if (result.status === 'rejected') throw result.reason;
-  for (const host of hosts) {
-    // The others refuse a node with a new disk, because it has forgotten its votes. It must become a member again.
-    const isNewDisk = host.role === 'node' && host.installedOn !== undefined;
-    // The cluster is healthy if an interrupted run has done that already.
-    if (isNewDisk && !(await isHealthy(cluster))) {
-      await cluster.must('client', `relevo member replace ${nodes.indexOf(host) + 1}`);
-      console.log(`${host.name} has the data, and is a voter again.`);
-    }
-    host.installedOn = host.instanceId ?? '';
-    savePlan(cloud.folder, plan);
+  for (const node of refused) {
+    // The cluster is healthy if an interrupted run has done this already.
+    if ((await cluster.health()) !== 'healthy')
+      await cluster.must(
+        cluster.client,
+        `relevo member replace ${nodesOf(plan).indexOf(node) + 1}`,
+      );
+    noteInstalled(cluster, node, release);
+    console.log(`${node.name} has the data, and is a voter again.`);
   }
 }
 
-/** Returns their folder. The addresses of the hosts never change, so the certificates are made once. */
-async function makeCertificates({ cloud, plan }: Cluster): Promise<string> {
-  const folder = join(cloud.folder, 'certificates');
-  if (existsSync(join(folder, 'clients', 'client'))) return folder;
-  const nodes = nodesOf(plan).map(({ name, address }, at) => `${at + 1}=${name}@${address}`);
-  const proxy = plan.hosts.find(({ role }) => role === 'proxy');
-  await must('Making the certificates', process.execPath, [
-    ...['dist/services/client/main.js', 'certs', folder, '--days', '365', '--clients', 'client'],
-    ...['--proxies', `proxy@${proxy?.address}`, '--nodes', nodes.join()],
-  ]);
-  return folder;
+/**
+ * Changes one running host at a time, and stops at the first failure. The cluster must be healthy before and after each restart.
+ * A host that an earlier run has left unfinished comes first and does not wait, because it may be why the cluster is not healthy.
+ */
+async function changeHosts(cluster: Cluster, releaseFor: (host: Host) => string): Promise<void> {
+  const { hosts } = cluster.plan;
+  for (const host of new Set([...hosts.filter(({ isChanging }) => isChanging), ...hosts])) {
+    const { installed, isChanging = false } = host;
+    const wanted = describeInstallation(cluster, host, releaseFor(host));
+    if (!isChanging && isDeepStrictEqual(installed, wanted)) continue;
+    const restarts =
+      installed?.release !== wanted.release || installed.settings !== wanted.settings;
+    if (restarts && !isChanging) await waitUntilHealthy(cluster);
+    console.log(`Updating ${host.name} ...`);
+    host.isChanging = true;
+    cluster.save();
+    await matchHost(cluster, host, wanted.release);
+    if (restarts) await waitUntilHealthy(cluster);
+    noteInstalled(cluster, host, wanted.release);
+  }
+}
+
+function noteInstalled(cluster: Cluster, host: Host, release: string): void {
+  host.installed = describeInstallation(cluster, host, release);
+  delete host.isChanging;
+  cluster.save();
+}
+
+async function waitUntilHealthy(cluster: Cluster): Promise<void> {
+  const complaint = `The cluster is not healthy. To see why, run: ${COMMAND} client doctor`;
+  await until(2, complaint, async () => (await cluster.health()) === 'healthy');
+}
+
+async function finish(cluster: Cluster): Promise<void> {
+  const { ec2, plan } = cluster;
+  await waitUntilHealthy(cluster);
+  if (!plan.hasServed && plan.isRestored !== true) {
+    const answer = await cluster.must(cluster.client, 'relevo set greeting hello');
+    console.log(`relevo set greeting hello: ${answer.trim()}`);
+  }
+  plan.hasServed = true;
+  delete plan.recovery;
+  cluster.save();
+  console.log(`The cluster ${ec2.label} is healthy, with ${nodesOf(plan).length} nodes.`);
+  if (plan.archive !== undefined) await waitForArchive(cluster);
 }

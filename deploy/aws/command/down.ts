@@ -1,0 +1,37 @@
+/** `down`. It needs no plan, so it also works on another machine. */
+import { rmSync } from 'node:fs';
+import { Cluster } from './cluster.js';
+import type { Ec2 } from './ec2.js';
+import { ARCHIVER_HOST, readPlan } from './plan.js';
+import { confirm, Failure, type Consent } from './terminal.js';
+
+export async function down(ec2: Ec2, consent: Consent): Promise<void> {
+  const { folder, label } = ec2;
+  const plan = readPlan(folder);
+  const [hasStack, { length }] = await Promise.all([ec2.hasStack(), ec2.list()]);
+  if (!hasStack && length === 0 && plan === null)
+    throw new Failure(
+      `There is no cluster ${label}, so nothing was removed. ${ec2.describeOthers()}`,
+    );
+  if (plan === null) console.log('Another machine has made this cluster.');
+  await confirm(
+    `Remove the cluster ${label}, with all its instances (${length}) and their data?`,
+    consent,
+  );
+  if (plan?.archive !== undefined) await stopArchiver(await Cluster.open(ec2));
+  console.log('Terminating the instances, and deleting the stack ...');
+  await ec2.remove();
+  rmSync(folder, { recursive: true, force: true });
+  console.log(`The cluster ${label} is gone, and costs nothing any more.`);
+  if (plan?.archive !== undefined) console.log(`Its archive stays in ${plan.archive}.`);
+}
+
+/** The archiver saves its last changes when it stops, and needs the nodes for that. */
+async function stopArchiver(cluster: Cluster): Promise<void> {
+  await cluster
+    .must(ARCHIVER_HOST, 'sudo systemctl stop relevo-archive')
+    .catch((error: unknown) => {
+      if (!(error instanceof Failure)) throw error;
+      console.log('The archiver cannot be reached, so the archive may lack the last writes.');
+    });
+}

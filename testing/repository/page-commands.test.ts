@@ -51,9 +51,9 @@ function problemsInBashOrZsh(command: string): string[] {
   ].map(([problem]) => problem);
 }
 
-/** Allows only plain words, after a program that Windows has too. PowerShell can swallow a `--` without quotes. */
+/** Allows only plain words, after a program that Windows has too. PowerShell can swallow a `--` without quotes, which matters if an option follows. */
 function worksOnWindows(line: string): boolean {
-  return /^(?:np[mx]|node|docker|etcdctl|git|relevo)(?: (?:"--"|--\w[\w-]*|\w[\w./:-]*))*$/.test(
+  return /^(?:np[mx]|node|docker|etcdctl|git|relevo)(?: (?:"--"|--(?!.* -)|--\w[\w-]*|\w[\w./:-]*))*$/.test(
     line,
   );
 }

@@ -32,6 +32,8 @@ jobs:
       - run: npm start -- --smoke
       - run: npm test
         if: ${{ !cancelled() }}
+        env:
+          TEST_SIZE: '0.2'
   verify:
     runs-on: ubuntu-latest
     timeout-minutes: 20

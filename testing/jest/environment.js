@@ -3,8 +3,6 @@
 // of tests that compute a lot. Node 20.18, 22.8 and later can create a context with an ordinary global object.
 import { TestEnvironment } from 'jest-environment-node';
 import vm from 'node:vm';
-import { disableStorages } from './async-storages.js';
-import './compile-once.js';
 
 export default class FastEnvironment extends TestEnvironment {
   constructor(config, context) {
@@ -29,11 +27,6 @@ export default class FastEnvironment extends TestEnvironment {
     this.moduleMocker = new this.moduleMocker.constructor(global);
     this.context = fast;
     this.global = global;
-  }
-
-  async teardown() {
-    disableStorages();
-    await super.teardown();
   }
 }
 

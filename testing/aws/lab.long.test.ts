@@ -22,7 +22,7 @@ const markedIn = (...texts: string[]): string[] =>
 
 /** The names of the blocks that the lab's code takes from the pages. */
 function takenByLab(): string[] {
-  const code = textsIn('testing/aws/lab/five-hosts').join('');
+  const code = ['testing/aws/lab/five-hosts', 'testing/aws/lab/account'].flatMap(textsIn).join('');
   const calls = code.matchAll(/pages\s*\.take\('([\w.-]+)'\)/g);
   return [...new Set([...calls].map(([, name = '']) => name))].sort();
 }
@@ -62,8 +62,9 @@ describe('the pages', () => {
 describe('docs/ec2.md', () => {
   const page = readFileSync(PAGE, 'utf8');
 
-  test('every block of commands or settings is marked', () => {
-    assert.doesNotMatch(page, /^```(?:sh|dotenv|ssh-config)$/m);
+  test('every block of the steps by hand is marked', () => {
+    const [, byHand = assert.fail('no such section')] = page.split('\n## By hand\n');
+    assert.doesNotMatch(byHand, /^```(?:sh|dotenv|ssh-config)$/m);
   });
 
   test('the security group of the lab is the table of the page', () => {

@@ -84,13 +84,13 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'the image and compose.yaml in Docker, also with a node on Arm',
   },
   {
-    name: 'moto',
-    file: 'dist/testing/aws/moto/main.js',
-    checks: 'the template and each call of npm run aws, against a model of AWS',
+    name: 'aws',
+    file: 'dist/testing/aws/lab/account/main.js',
+    checks: 'npm run aws from up to down, with a model of AWS and hosts with systemd',
   },
   {
     name: 'lab',
-    file: 'dist/testing/aws/lab/main.js',
+    file: 'dist/testing/aws/lab/five-hosts/main.js',
     checks: 'the commands of docs/ec2.md, on five hosts with systemd',
   },
 ];

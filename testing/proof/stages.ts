@@ -74,7 +74,7 @@ export const CI: Plan = {
     faults('each-fault'),
     faults('each-fault-over-etcd'),
     needing('zsh', stage('zip', FROM_ZIP)),
-    program('lab', '--ci'),
+    program('lab', '--short'),
   ],
   background: [
     stage('verify', 'npm run -s verify'),
@@ -166,7 +166,7 @@ const INSTALLATION = [
   program('backup-check', '--cluster 64 --file 640 --log 192'),
   program('upgrade', '--rounds 2 --rate 1000'),
   program('lab'),
-  program('moto'),
+  program('aws'),
   stage('containers', CONTAINERS),
   stage('arm', `${CONTAINERS} --arm`),
 ];

@@ -6,17 +6,20 @@ import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
-import { packNode } from './five-hosts/downloads.js';
-import { downloadsOf } from './five-hosts/five-hosts.js';
 import { enterGroup, makeGroup } from './machine/cgroups.js';
 import { must } from './machine/commands.js';
+import { downloadsOf, packNode } from './machine/downloads.js';
 import { namesOf } from './machine/names.js';
 import type { LabNames } from './machine/names.js';
 import { leftovers, tearDown } from './machine/teardown.js';
-import type { Order } from './inner.js';
 
-const MAIN = fileURLToPath(new URL('main.js', import.meta.url));
+/** What the lab's process gets after `--inside`, as JSON. */
+export interface Order {
+  readonly id: string;
+  readonly base: string;
+  readonly steps: readonly string[];
+  readonly keeps: boolean;
+}
 
 /** Returns the exit status of the lab, or 1 if something was left behind. */
 export async function guard(
@@ -45,7 +48,7 @@ export async function guard(
 function course(names: LabNames, order: Order): Promise<number> {
   return new Promise((resolve, reject) => {
     const line = `${enterGroup(`${names.group}/course`)} && exec nsenter --net=/run/netns/${names.group} "$@"`;
-    const words = [process.execPath, MAIN, '--inside', JSON.stringify(order)];
+    const words = [...process.argv.slice(0, 2), '--inside', JSON.stringify(order)];
     const child = spawn('sh', ['-c', line, 'sh', ...words], { stdio: 'inherit' });
     let interrupted = 0;
     for (const [signal, number] of [

@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import type { Step } from '../course.js';
 import { until } from '../machine/until.js';
-import { FIVE, GATEWAY } from './five-hosts.js';
+import { GATEWAY } from '../machine/site.js';
+import { FIVE } from './five-hosts.js';
 import type { FiveHosts } from './five-hosts.js';
-import { startS3Server } from './s3-server.js';
-import { Terminal } from './terminal.js';
+import { startS3Server } from '../machine/s3-server.js';
+import { Terminal } from '../machine/terminal.js';
 
 const INTERVAL_MS = 2_000;
 const INTERVAL = `RELEVO_ARCHIVE_INTERVAL=${INTERVAL_MS / 1_000}s`;
@@ -98,11 +99,12 @@ async function restoreOnNewHosts(world: FiveHosts, lives: number): Promise<void>
   await waitUntilHealthy(world);
 }
 
-export const allLost: Step = {
+export const allLost: Step<FiveHosts> = {
   name: 'all-lost',
   shows:
     'under load, all hosts and disks are destroyed twice; new ones restore from S3, and lack only the last interval',
   isLong: true,
+  needsS3: true,
   async run(world) {
     await world.launchAnew();
     await typed(world, world.pages.take('copy'));
@@ -134,7 +136,7 @@ export const allLost: Step = {
   },
 };
 
-export const restoreInPlace: Step = {
+export const restoreInPlace: Step<FiveHosts> = {
   name: 'restore-in-place',
   shows:
     'with TLS and users, an archive is kept in a folder, and a compressed backup replaces the data of the nodes',

@@ -2,20 +2,16 @@
  * The setting of docs/ec2.md: a laptop with a clone, and bare instances that have neither Node.js nor the aws command.
  * The addresses and the security group are taken from that document.
  */
-import { mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import process from 'node:process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { REPOSITORY } from '#testing/fault-injection/repository.js';
-import { must } from '../machine/commands.js';
+import { downloadsOf } from '../machine/downloads.js';
 import type { Rule } from '../machine/firewall.js';
-import { Instance } from '../machine/instance.js';
-import type { Image } from '../machine/instance.js';
-import type { LabNames } from '../machine/names.js';
-import { Network } from '../machine/network.js';
+import type { Instance } from '../machine/instance.js';
+import { LAPTOP, type Site } from '../machine/site.js';
+import { Terminal } from '../machine/terminal.js';
 import { until } from '../machine/until.js';
-import { serveDownloads, SITES } from './downloads.js';
 import { Pages } from './pages.js';
-import { Terminal } from './terminal.js';
 
 export const PAGE = join(REPOSITORY, 'docs/ec2.md');
 
@@ -26,9 +22,6 @@ export const FIVE = ['ada', 'bob', 'cy', 'proxy', 'client'] as const;
 
 const PRIVATE = '172.31.0';
 const PUBLIC = '203.0.113';
-export const GATEWAY = `${PRIVATE}.1`;
-/** The memory that is available to processes on an instance with 512 MiB. */
-const MEMORY_MIB = 420;
 
 /** The rules of the security group, from the table in the page. */
 export function ingressOfPage(text = readFileSync(PAGE, 'utf8')): readonly Rule[] {
@@ -43,41 +36,29 @@ export function ingressOfPage(text = readFileSync(PAGE, 'utf8')): readonly Rule[
 
 export class FiveHosts {
   readonly pages = new Pages();
-  readonly instances: Instance[] = [];
   /** What the hosts can download. */
   readonly downloads: string;
-  readonly #names: LabNames;
-  readonly #base: string;
-  readonly #network: Network;
-  #authority = '';
-  #publicKey = '';
 
-  private constructor(names: LabNames, base: string) {
-    this.#names = names;
-    this.#base = base;
-    this.#network = new Network(names.group, GATEWAY, ingressOfPage());
-    this.downloads = downloadsOf(names);
+  private constructor(
+    private readonly site: Site,
+    private readonly publicKey: string,
+  ) {
+    this.downloads = downloadsOf(site.names);
   }
 
-  /** The network and the laptop, whose browser has just saved the key pair. No instance runs yet. */
-  static async open(names: LabNames, base: string): Promise<FiveHosts> {
-    const world = new FiveHosts(names, base);
-    await world.#network.open();
-    world.#authority = await serveDownloads(world.downloads, GATEWAY);
-    await world.#openLaptop();
-    return world;
+  /** Starts the laptop, whose browser has just saved the key pair. No instance runs yet. */
+  static async open(site: Site): Promise<FiveHosts> {
+    const laptop = await site.launchWithClone('laptop', LAPTOP);
+    const publicKey = await laptop.must(
+      'mkdir -p ~/Downloads ~/.ssh && cd ~/Downloads && ' +
+        'ssh-keygen -q -t ed25519 -N "" -f relevo.pem && chmod 644 relevo.pem && cat relevo.pem.pub',
+    );
+    for (const n of Object.values(NUMBERS)) await site.publish(`${PUBLIC}.${n}`, `${PRIVATE}.${n}`);
+    return new FiveHosts(site, publicKey);
   }
 
-  /** The newest instance with this name. */
   host(name: HostName | 'laptop'): Instance {
-    const found = this.instances.findLast(({ settings }) => settings.host === name);
-    if (found === undefined) throw new Error(`${name} was never launched`);
-    return found;
-  }
-
-  /** The address at which the laptop reaches a host. */
-  publicAddress(name: HostName): string {
-    return `${PUBLIC}.${NUMBERS[name]}`;
+    return this.site.host(name);
   }
 
   /** Runs lines on the laptop, in the clone, in a terminal that has the page's variables. */
@@ -97,19 +78,8 @@ export class FiveHosts {
 
   /** Launches an instance with the user ubuntu, who has the key pair and sudo. */
   async launch(name: HostName, userData: string | null = null): Promise<Instance> {
-    const image: Image = {
-      files: {
-        'etc/ssl/certs/ca-certificates.crt': this.#authority,
-        'etc/hosts': `127.0.0.1 localhost ${name}\n${GATEWAY} ${SITES.join(' ')}\n`,
-        'etc/sudoers.d/ubuntu': 'ubuntu ALL=(ALL) NOPASSWD:ALL\n',
-        'etc/skel/.ssh/authorized_keys': this.#publicKey,
-      },
-      mounts: [],
-      hasSsh: true,
-      memoryMiB: MEMORY_MIB,
-    };
-    const instance = await this.#start(name, `${PRIVATE}.${NUMBERS[name]}`, image, userData);
-    await instance.must('useradd --create-home --shell /bin/bash --password "*" ubuntu');
+    const address = `${PRIVATE}.${NUMBERS[name]}`;
+    const instance = await this.site.launch(name, address, this.publicKey, userData);
     await this.reachable(instance);
     return instance;
   }
@@ -122,7 +92,10 @@ export class FiveHosts {
 
   /** Launches an instance that has Node.js, and a clone in ~/relevo. */
   launchWithClone(name: HostName): Promise<Instance> {
-    return this.#startWithClone(name, `${PRIVATE}.${NUMBERS[name]}`);
+    return this.site.launchWithClone(name, {
+      address: `${PRIVATE}.${NUMBERS[name]}`,
+      group: 'relevo',
+    });
   }
 
   async reachable(instance: Instance): Promise<void> {
@@ -131,78 +104,12 @@ export class FiveHosts {
     );
   }
 
-  /** `orderly`: as the console does it. `silent`: the host sends no more packets, not even a reset. */
-  async terminate(name: HostName, how: 'orderly' | 'silent'): Promise<void> {
-    const instance = this.host(name);
-    if (instance.state === 'terminated') return;
-    if (how === 'orderly') await instance.stop();
-    await this.#network.unplug(instance.settings.card);
-    await instance.terminate();
-    await this.#network.disconnect(instance.settings.card);
+  terminate(name: HostName, how: 'orderly' | 'silent'): Promise<void> {
+    return this.site.terminate(this.host(name), how);
   }
 
   async terminateAll(): Promise<void> {
-    const hosts = this.instances.map(({ settings }) => settings.host);
-    for (const host of hosts)
-      if (host !== 'laptop') await this.terminate(host as HostName, 'silent');
-  }
-
-  async #start(
-    host: string,
-    address: string,
-    image: Image,
-    userData: string | null,
-  ): Promise<Instance> {
-    const card = await this.#network.connectAt(address, host === 'laptop' ? host : 'relevo');
-    const id = `i-${host}-${card.space.split('-').at(-1) ?? ''}`;
-    const instance = new Instance({
-      id,
-      host,
-      card,
-      userData,
-      image,
-      base: this.#base,
-      folder: join(this.#names.folder, 'instances', id),
-      group: `${this.#names.group}/${id}`,
-    });
-    this.instances.push(instance);
-    await instance.start();
-    return instance;
-  }
-
-  /** Each clone is an overlay over this repository, so the lab does not change the repository. */
-  async #startWithClone(host: string, address: string): Promise<Instance> {
-    const folder = mkdtempSync(join(this.#names.folder, 'clone-'));
-    for (const part of ['upper', 'work', 'root']) mkdirSync(join(folder, part));
-    const layers = `lowerdir=${REPOSITORY},upperdir=${folder}/upper,workdir=${folder}/work`;
-    await must('mount', ['-t', 'overlay', 'overlay', '-o', layers, join(folder, 'root')]);
-    const npm = dirname(dirname(await must('sh', ['-c', 'readlink -f "$(command -v npm)"'])));
-    const mounts = [
-      `--bind=${folder}/root:/srv/relevo`,
-      `--bind-ro=${process.execPath}:/usr/bin/node`,
-      `--bind-ro=${npm}:/opt/npm`,
-    ];
-    const files = { 'root/.npmrc': 'update-notifier=false\nprogress=false\n' };
-    const instance = await this.#start(host, address, { files, mounts }, null);
-    await instance.must(
-      'ln -s /opt/npm/bin/npm-cli.js /usr/bin/npm && ln -s /srv/relevo ~ && cd ~/relevo && rm -rf .env data certificates relevo-*.tgz*',
-    );
-    return instance;
-  }
-
-  async #openLaptop(): Promise<void> {
-    const laptop = await this.#startWithClone('laptop', '172.31.255.1');
-    this.#publicKey = await laptop.must(
-      'mkdir -p ~/Downloads ~/.ssh && cd ~/Downloads && ' +
-        'ssh-keygen -q -t ed25519 -N "" -f relevo.pem && chmod 644 relevo.pem && cat relevo.pem.pub',
-    );
-    // An instance does not know its public address: the network translates it.
-    const rules = Object.values(NUMBERS).map(
-      (n) => `ip daddr ${PUBLIC}.${n} dnat to ${PRIVATE}.${n};`,
-    );
-    const table = `table ip public { chain out { type nat hook output priority -100; ${rules.join(' ')} }; }`;
-    await must('ip', ['netns', 'exec', laptop.settings.card.space, 'nft', table]);
+    for (const instance of this.site.instances)
+      if (instance !== this.host('laptop')) await this.site.terminate(instance, 'silent');
   }
 }
-
-export const downloadsOf = ({ folder }: LabNames): string => join(folder, 'downloads');

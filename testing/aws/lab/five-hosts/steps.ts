@@ -5,11 +5,10 @@ import { basename, join } from 'node:path';
 import type { Step } from '../course.js';
 import { until } from '../machine/until.js';
 import { allLost, restoreInPlace } from './backup-steps.js';
-import { COMMAND_STEPS } from './command-steps.js';
-import { BUCKET } from './downloads.js';
+import { BUCKET } from '../machine/downloads.js';
 import { FIVE } from './five-hosts.js';
 import type { FiveHosts, HostName } from './five-hosts.js';
-import { Terminal } from './terminal.js';
+import { Terminal } from '../machine/terminal.js';
 
 const SURVIVORS = ['bob', 'cy', 'dee', 'proxy', 'client'] as const;
 const KEYS = '/var/lib/relevo/data/keys.txt';
@@ -77,7 +76,7 @@ async function writesAndReads(world: FiveHosts): Promise<void> {
   assert.match(text, /leader/);
 }
 
-const install: Step = {
+const install: Step<FiveHosts> = {
   name: 'install',
   shows: 'a user with sudo installs five plain hosts over SSH, writes and reads',
   async run(world) {
@@ -93,7 +92,7 @@ const install: Step = {
   },
 };
 
-const dashboard: Step = {
+const dashboard: Step<FiveHosts> = {
   name: 'dashboard',
   shows: 'the laptop reaches the dashboard through the tunnel with the token, and in no other way',
   isLong: true,
@@ -114,7 +113,7 @@ const dashboard: Step = {
   },
 };
 
-const again: Step = {
+const again: Step<FiveHosts> = {
   name: 'again',
   shows:
     'the same commands again change no file and restart no process; a wrong list changes nothing either',
@@ -144,7 +143,7 @@ const again: Step = {
   },
 };
 
-const orderly: Step = {
+const orderly: Step<FiveHosts> = {
   name: 'terminate',
   shows:
     'the leader’s instance is terminated in order while the probe writes; the files of the others are equal',
@@ -168,7 +167,7 @@ const orderly: Step = {
   },
 };
 
-const inspect: Step = {
+const inspect: Step<FiveHosts> = {
   name: 'inspect',
   shows:
     'inspect explains a directory, compares the hosts, and follows the log; doctor and the logs work',
@@ -191,7 +190,7 @@ const inspect: Step = {
   },
 };
 
-const replace: Step = {
+const replace: Step<FiveHosts> = {
   name: 'replace',
   shows: 'an empty instance replaces the lost node, and gets the data',
   isLong: true,
@@ -205,7 +204,7 @@ const replace: Step = {
   },
 };
 
-const stopAndStart: Step = {
+const stopAndStart: Step<FiveHosts> = {
   name: 'stop-start',
   shows: 'all instances stop, some without a shutdown, and come back by themselves with the data',
   isLong: true,
@@ -227,7 +226,7 @@ const stopAndStart: Step = {
   },
 };
 
-const upgrade: Step = {
+const upgrade: Step<FiveHosts> = {
   name: 'new-artefact',
   shows:
     'a new artefact is installed on one host after the other; remove keeps the data for the next installation',
@@ -251,7 +250,7 @@ const upgrade: Step = {
   },
 };
 
-const silent: Step = {
+const silent: Step<FiveHosts> = {
   name: 'silent',
   shows: 'the leader’s host falls silent while the probe writes; the files of the others are equal',
   isLong: true,
@@ -266,7 +265,7 @@ const silent: Step = {
   },
 };
 
-const certificates: Step = {
+const certificates: Step<FiveHosts> = {
   name: 'with-tls',
   shows: 'five new hosts are installed with certificates; a client without one is refused',
   isLong: true,
@@ -285,7 +284,7 @@ const certificates: Step = {
   },
 };
 
-const userData: Step = {
+const userData: Step<FiveHosts> = {
   name: 'user-data',
   shows: 'five new hosts install themselves from URLs, with cloud-init',
   isLong: true,
@@ -313,7 +312,7 @@ const userData: Step = {
   },
 };
 
-const fromClone: Step = {
+const fromClone: Step<FiveHosts> = {
   name: 'from-a-clone',
   shows: 'five new hosts run the services from a clone, with the page’s three .env files',
   isLong: true,
@@ -349,7 +348,7 @@ const fromClone: Step = {
 };
 
 /** Each step needs those before it, unless it begins with new hosts. */
-export const PAGE_STEPS: readonly Step[] = [
+export const PAGE_STEPS: readonly Step<FiveHosts>[] = [
   install,
   dashboard,
   again,
@@ -364,5 +363,4 @@ export const PAGE_STEPS: readonly Step[] = [
   allLost,
   restoreInPlace,
   fromClone,
-  ...COMMAND_STEPS,
 ];

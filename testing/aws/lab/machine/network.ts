@@ -68,8 +68,9 @@ export class Network {
 
   async disconnect({ space }: Card): Promise<void> {
     if (!this.#cards.delete(space)) return;
-    await ip(`netns delete ${space}`);
+    // An earlier update of the filters may still use the namespace.
     await this.#filter();
+    await ip(`netns delete ${space}`);
   }
 
   /** The rules list the addresses of a group's members, so all rules change when an instance is added or removed. */

@@ -1,8 +1,8 @@
-/** A real S3 server for the five hosts: SeaweedFS, which checks signatures. It ends with the lab's control group. */
+/** A real S3 server for the hosts: SeaweedFS, which checks signatures. It ends with the lab's control group. */
 import { spawn } from 'node:child_process';
 import process from 'node:process';
-import { run } from '../machine/commands.js';
-import { until } from '../machine/until.js';
+import { run } from './commands.js';
+import { until } from './until.js';
 
 const KEYS = { AWS_ACCESS_KEY_ID: 'lab', AWS_SECRET_ACCESS_KEY: 'only/for+the/lab' };
 

@@ -1,4 +1,4 @@
-/** The web that the five hosts see: a stand-in for the downloads of Node.js, and a bucket with the artefact. */
+/** The web that the hosts see: stand-ins for the downloads of Node.js and for checkip, and a bucket with the artefact. */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { createReadStream, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -6,10 +6,13 @@ import { createServer } from 'node:https';
 import { join } from 'node:path';
 import process from 'node:process';
 import { REPOSITORY } from '#testing/fault-injection/repository.js';
-import { must, run } from '../machine/commands.js';
+import { must, run } from './commands.js';
+import type { LabNames } from './names.js';
 
 export const BUCKET = 'https://bucket.example';
-export const SITES = ['nodejs.org', new URL(BUCKET).hostname];
+export const SITES = ['nodejs.org', 'checkip.amazonaws.com', new URL(BUCKET).hostname];
+
+export const downloadsOf = ({ folder }: LabNames): string => join(folder, 'downloads');
 
 const ON_NODE = join(REPOSITORY, 'tools/build/on-node.sh');
 
@@ -61,7 +64,7 @@ export async function serveDownloads(folder: string, address: string): Promise<s
   ]);
   const cert = readFileSync(certificate, 'utf8');
   const server = createServer({ key: readFileSync(key), cert }, ({ url = '' }, response) => {
-    const file = join(folder, new URL(url, BUCKET).pathname);
+    const file = join(folder, url === '/' ? 'index' : new URL(url, BUCKET).pathname);
     if (existsSync(file)) createReadStream(file).pipe(response);
     else response.writeHead(404).end();
   });

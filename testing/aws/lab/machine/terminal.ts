@@ -5,11 +5,11 @@ import { appendFileSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { REPOSITORY } from '#testing/fault-injection/repository.js';
-import type { Instance } from '../machine/instance.js';
-import { until } from '../machine/until.js';
+import type { Instance } from './instance.js';
+import { until } from './until.js';
 
 /** Every command of a run, and what it printed. */
-export const TRANSCRIPT = join(REPOSITORY, 'results/lab/ec2.txt');
+export const TRANSCRIPT = join(REPOSITORY, 'results/lab/transcript.txt');
 
 const WAIT_MS_MAX = 180_000;
 const CTRL_C = '\x03';
@@ -20,8 +20,12 @@ export class Terminal {
   #printed = '';
   #status: number | undefined;
 
-  /** Starts `lines` of bash. They end at the first command that fails. */
-  constructor(host: Instance, lines: string) {
+  /** Starts `lines` of bash. They end at the first command that fails. Each wait for them rejects after `waitMsMax`. */
+  constructor(
+    host: Instance,
+    lines: string,
+    private readonly waitMsMax = WAIT_MS_MAX,
+  ) {
     this.#lines = lines;
     const [command, words, env] = host.command('exec script -qec "$LINES_TO_RUN" /dev/null');
     const session = `stty cols 160 rows 50; set -e\n${lines}`;
@@ -76,7 +80,7 @@ export class Terminal {
   }
 
   #until<T>(what: string, look: () => T | undefined): Promise<T> {
-    return until(what, WAIT_MS_MAX, look).catch((error: unknown) => {
+    return until(what, this.waitMsMax, look).catch((error: unknown) => {
       throw new Error(`${String(error)} in:\n${this.#lines}\n${this.text}`);
     });
   }

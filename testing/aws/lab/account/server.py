@@ -1,0 +1,120 @@
+"""Serves moto, with the rules of an account that it lacks. They are our reading of AWS's documents, and prove nothing about AWS.
+
+Usage: server.py ADDRESS PORT. account.ts uses three more paths:
+  /lab/rules      sets the quota of vCPUs and the plan
+  /lab/instances  lists the instances
+  /lab/ended      reports that a host is gone; until then, its instance is shutting down
+"""
+import copy
+import itertools
+import json
+import logging
+import sys
+
+from moto.cloudformation.models import cloudformation_backends
+from moto.core import DEFAULT_ACCOUNT_ID as ACCOUNT
+from moto.ec2 import ec2_backends
+from moto.ec2.exceptions import EC2ClientError
+from moto.ec2.models import elastic_network_interfaces
+from moto.ec2.models.instance_types import INSTANCE_TYPES
+from moto.ec2.models.instances import Instance
+from moto.ec2.responses.instances import InstanceResponse
+from moto.server import DomainDispatcherApplication, create_backend_app
+from moto.servicequotas.models import ServiceQuotasBackend
+from moto.ssm.models import Parameter, ssm_backends
+from werkzeug import Request, Response
+from werkzeug.serving import make_server
+
+REGIONS = ["us-east-1", "us-west-2"]
+IMAGE = "/aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id"
+FREE_TYPES = ["t3.micro", "t3.small"]
+
+rules = {}
+without_shutdown = set()
+moto = DomainDispatcherApplication(create_backend_app)
+run_instances, terminate_instances, terminate = InstanceResponse.run_instances, InstanceResponse.terminate_instances, Instance.terminate
+
+
+def alive(regions=REGIONS):
+    return [each for region in regions for each in ec2_backends[ACCOUNT][region].all_instances() if each.state != "terminated"]
+
+
+def vcpus(kind):
+    return INSTANCE_TYPES[kind]["VCpuInfo"]["DefaultVCpus"]
+
+
+def checked_run_instances(call):
+    kind, others = call._get_param("InstanceType"), alive([call.region])
+    if rules["plan"] == "FREE" and kind not in FREE_TYPES:
+        raise EC2ClientError("InvalidParameterCombination", "The specified instance type is not eligible for Free Tier.")
+    if vcpus(kind) + sum(vcpus(each.instance_type) for each in others) > rules["quota"]:
+        raise EC2ClientError("VcpuLimitExceeded", f"The limit is {rules['quota']} vCPUs.")
+    if call._get_param("PrivateIpAddress") in [each.nics[0].private_ip_address for each in others]:
+        raise EC2ClientError("InvalidIPAddress.InUse", "The address is in use.")
+    return run_instances(call)
+
+
+def noted_terminate_instances(call):
+    if call._get_param("SkipOsShutdown"):
+        without_shutdown.update(call._get_param("InstanceIds"))
+    return terminate_instances(call)
+
+
+def begin_termination(instance):
+    before = copy.copy(instance._state)
+    if before.name != "terminated":
+        instance._state.name, instance._state.code = "shutting-down", 32
+    return before
+
+
+def end_termination(instance):
+    terminate(instance)
+    instance.ec2_backend.get_subnet(instance.subnet_id).del_subnet_ip(instance.nics[0].private_ip_address)
+
+
+def describe(instance):
+    tags = {tag["key"]: tag["value"] for tag in instance.get_tags()}
+    stacks = cloudformation_backends[ACCOUNT][instance.region_name].stacks.values()
+    return {
+        "id": instance.id,
+        "name": tags.get("Name"),
+        "state": instance.state,
+        "address": instance.nics[0].private_ip_address,
+        "publicAddress": instance.nics[0].public_ip,
+        "publicKey": next((each.parameters.get("PublicKey") for each in stacks if each.name == tags.get("relevo-cluster")), None),
+        "skipsShutdown": instance.id in without_shutdown,
+    }
+
+
+@Request.application
+def serve(request):
+    if request.headers.get("X-Amz-Target", "").endswith(".GetAccountPlanState"):
+        return Response(json.dumps({"accountId": ACCOUNT, "accountPlanType": rules["plan"], "accountPlanStatus": "ACTIVE"}))
+    if not request.path.startswith("/lab/"):
+        return moto
+    if request.path == "/lab/rules":
+        rules.update(json.loads(request.data))
+    if request.path == "/lab/ended":
+        end_termination(next(each for each in alive() if each.id == json.loads(request.data)))
+    return Response(json.dumps([describe(each) for each in alive()]))
+
+
+# moto lacks Canonical's public parameter, so this points it to one of moto's images.
+for region in REGIONS:
+    image = next(ami for ami in ec2_backends[ACCOUNT][region].amis.values() if "ubuntu" in ami.name)
+    ssm_backends[ACCOUNT][region]._parameters[IMAGE] = [Parameter(ACCOUNT, IMAGE, image.id, "String", None, None, None, 0, 1, "text")]
+for name, description in INSTANCE_TYPES.items():
+    description["FreeTierEligible"] = name in FREE_TYPES
+numbers = itertools.count(1)
+elastic_network_interfaces.random_public_ip = lambda: f"203.0.113.{next(numbers)}"
+ServiceQuotasBackend.get_service_quota = lambda *_, **__: {"Value": rules["quota"]}
+InstanceResponse.run_instances = checked_run_instances
+InstanceResponse.terminate_instances = noted_terminate_instances
+Instance.terminate = begin_termination
+Instance.cpu_options = property(lambda instance: {"CoreCount": vcpus(instance.instance_type), "ThreadsPerCore": 1})
+
+logging.getLogger("werkzeug").setLevel(logging.ERROR)
+# It has one thread, so the lab never sees half of a call.
+server = make_server(sys.argv[1], int(sys.argv[2]), serve)
+print("listening", flush=True)
+server.serve_forever()

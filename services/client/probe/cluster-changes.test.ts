@@ -36,6 +36,22 @@ test('a silent leader is replaced, counts as down later, and comes back with its
   expect(changes.update([ada, bob, cy])).toMatchObject([{ event: 'node-back', name: 'ada' }]);
 });
 
+test('a handover is no crash, but a later crash of the same node is one', () => {
+  const next = { ...bob, leaderTerm: 2 };
+  const handover = { from: 1, term: 2 };
+  expect(changes.update([down(ada), next, cy], handover)).toMatchObject([
+    { name: 'ada', hasShutDown: true },
+    { name: 'bob', afterHandover: true },
+  ]);
+  changes.update([ada, next, cy], handover);
+  expect(changes.update([down(ada), next, cy], handover)[0]).not.toHaveProperty('hasShutDown');
+});
+
+test('a node that was stopping has shut down, also before the next leader is known', () => {
+  changes.update([{ ...ada, problem: { code: 'stopping', text: '' } }, bob, cy]);
+  expect(changes.update([down(ada), bob, cy])).toMatchObject([{ hasShutDown: true }]);
+});
+
 test('the loss of the majority is reported once, and learners do not count', () => {
   const nodes = [ada, down(bob), down(cy), { ...node(4, 'dee'), isVoter: false }];
   expect(changes.update(nodes).at(-1)).toEqual({ event: 'no-majority', answering: 1, voters: 3 });

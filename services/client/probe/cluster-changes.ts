@@ -14,6 +14,12 @@ export interface NodeStatus extends NodeName {
   readonly problem: { readonly code: string; readonly text: string } | null;
 }
 
+/** The last change of the leader, if the node `from` has handed over. `term` is that of the new leader. */
+interface Handover {
+  readonly from: number;
+  readonly term: number;
+}
+
 export class ClusterChanges {
   /** The previous status by node id, or null before the first status. */
   #lastNodes: ReadonlyMap<number, NodeStatus> | null = null;
@@ -24,16 +30,18 @@ export class ClusterChanges {
   #lastPollSucceeded = true;
 
   /** Takes a new status, and returns what has changed. */
-  update(nodes: readonly NodeStatus[]): ClusterEvent[] {
+  update(nodes: readonly NodeStatus[], handover?: Handover): ClusterEvent[] {
     const before = this.#lastNodes;
     this.#lastNodes = new Map(nodes.map((node) => [node.id, node]));
     this.#lastPollSucceeded = true;
     const removed = [...(before?.values() ?? [])].filter(({ id }) => !this.#lastNodes?.has(id));
+    const newHandover =
+      handover && handover.term > (this.#leader?.term ?? Infinity) ? handover : null;
     return [
       ...removed.map(({ name, address }) => ({ event: 'node-removed' as const, name, address })),
-      ...nodes.flatMap((node) => this.#compareNode(node, before)),
+      ...nodes.flatMap((node) => this.#compareNode(node, before, newHandover)),
       ...this.#updateMajority(nodes),
-      ...this.#updateLeader(nodes),
+      ...this.#updateLeader(nodes, newHandover),
     ];
   }
 
@@ -44,7 +52,11 @@ export class ClusterChanges {
     return isFirstFailure ? [{ event: 'no-status', reason }] : [];
   }
 
-  #compareNode(node: NodeStatus, previous: ReadonlyMap<number, NodeStatus> | null): ClusterEvent[] {
+  #compareNode(
+    node: NodeStatus,
+    previous: ReadonlyMap<number, NodeStatus> | null,
+    handover: Handover | null,
+  ): ClusterEvent[] {
     const { id, name, address, isReachable, problem } = node;
     const before = previous?.get(id);
     if (previous !== null && before === undefined) return [{ event: 'node-added', name, address }];
@@ -53,7 +65,10 @@ export class ClusterChanges {
       // A failed leader may be replaced before it is reported as unreachable. Its last known state still says leader.
       const wasLeader =
         id === this.#leader?.id || (id === this.#formerLeaderId && node.leaderTerm > 0);
-      return [{ event: 'node-down', name, address, wasLeader }];
+      const hasShutDown = before?.problem?.code === 'stopping' || handover?.from === id;
+      return [
+        { event: 'node-down', name, address, wasLeader, ...(hasShutDown && { hasShutDown }) },
+      ];
     }
     if (problem !== null) {
       const wasReported = before?.isReachable === true && before.problem?.code === problem.code;
@@ -73,7 +88,7 @@ export class ClusterChanges {
   }
 
   /** A leader that is cut off still claims its old term, so only a newer term counts. */
-  #updateLeader(nodes: readonly NodeStatus[]): ClusterEvent[] {
+  #updateLeader(nodes: readonly NodeStatus[], handover: Handover | null): ClusterEvent[] {
     const knownTerm = this.#leader?.term ?? 0;
     const [leader] = nodes
       .filter(({ isReachable, leaderTerm }) => isReachable && leaderTerm > knownTerm)
@@ -82,6 +97,7 @@ export class ClusterChanges {
     const { id, name, address, leaderTerm: term } = leader;
     this.#formerLeaderId = this.#leader?.id ?? null;
     this.#leader = { id, term };
-    return [{ event: 'leader', name, address, term }];
+    const afterHandover = handover?.term === term;
+    return [{ event: 'leader', name, address, term, ...(afterHandover && { afterHandover }) }];
   }
 }

@@ -10,8 +10,12 @@ export interface NodeName {
 }
 
 export type ClusterEvent =
-  | (NodeName & { readonly event: 'leader'; readonly term: number })
-  | (NodeName & { readonly event: 'node-down'; readonly wasLeader: boolean })
+  | (NodeName & { readonly event: 'leader'; readonly term: number; readonly afterHandover?: true })
+  | (NodeName & {
+      readonly event: 'node-down';
+      readonly wasLeader: boolean;
+      readonly hasShutDown?: true;
+    })
   | (NodeName & { readonly event: 'node-problem'; readonly problem: string })
   | (NodeName & { readonly event: 'node-back' | 'node-added' | 'node-removed' })
   | { readonly event: 'no-majority'; readonly answering: number; readonly voters: number }

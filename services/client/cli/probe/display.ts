@@ -119,8 +119,9 @@ function summaryRows(summary: Summary): readonly (readonly [string, string])[] {
 function describeEvent(event: ProbeEvent): string {
   switch (event.event) {
     case 'leader':
-      return `${formatNode(event)} is the leader, in term ${event.term}`;
+      return `${formatNode(event)} is the leader, in term ${event.term}${event.afterHandover ? ', after a handover' : ''}`;
     case 'node-down':
+      if (event.hasShutDown) return `${formatNode(event)} has shut down`;
       return `${formatNode(event)} does not answer${event.wasLeader ? '; it was the leader' : ''}`;
     case 'node-problem':
       return `${formatNode(event)}: ${event.problem}`;

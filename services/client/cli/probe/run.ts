@@ -177,8 +177,9 @@ export class Probe {
     while (!ended.aborted) {
       let events;
       try {
-        const { nodes } = await this.#invocation.status(STATUS_TIMEOUT_MS);
-        events = changes.update(nodes.map(toNodeStatus));
+        const { nodes, lastFailover } = await this.#invocation.status(STATUS_TIMEOUT_MS);
+        const handover = lastFailover?.cause === 'handover' ? lastFailover : undefined;
+        events = changes.update(nodes.map(toNodeStatus), handover);
       } catch (error) {
         if (error instanceof Interrupted) return;
         if (exitCodeForError(error) === null || !(error instanceof Error)) throw error;

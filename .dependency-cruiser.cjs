@@ -136,7 +136,7 @@ const ALLOWED = [
   ]),
   [
     'deploy',
-    ['runtime', 'core/identity', 'core/text'],
+    ['runtime', 'core/events', 'core/identity', 'core/text', MESSAGES],
     'A deployment installs the package, and does not load the services.',
   ],
 ];

@@ -1,0 +1,66 @@
+import { phrase, type Phrase } from '#core/events/phrase.js';
+import { tellFailover } from './failover-story.js';
+
+const NAMES = new Map(['ada', 'bob', 'cy'].map((name, at) => [at + 1, name]));
+const of = (host: string, ...phrases: Phrase[]) => phrases.map((each) => ({ host, phrase: each }));
+
+const Requests = phrase('one-request', { count: 1 });
+const Reason = phrase('both-logs-empty');
+const notices = (ms: number) =>
+  phrase('pre-vote-started', { Reason: phrase('heartbeat-late', { ms }) });
+const campaigns = (term: number, why: Phrase) => phrase('election-started', { term, Reason: why });
+const wins = phrase('election-won', { term: 3, voters: '#3, #2', count: 2, total: 3 });
+const preVoteWon = phrase('pre-vote-won', { voters: '#3, #2' });
+const transfer = phrase('transfer-from', { node: 1 });
+
+test('a crash is told in the order of its causes, without repetitions and other events', () => {
+  const nodes = [
+    ...of(
+      'cy',
+      notices(140),
+      campaigns(2, preVoteWon),
+      notices(300),
+      campaigns(3, preVoteWon),
+      wins,
+    ),
+    ...of(
+      'bob',
+      phrase('pre-vote-granted', { node: 3, Reason }),
+      phrase('vote-granted', { node: 3, term: 3, Reason }),
+    ),
+  ];
+  const proxy = of(
+    'proxy',
+    phrase('node-silent', { node: 2 }),
+    phrase('holding', { Requests }),
+    phrase('leader-known', { leader: 3, term: 3 }),
+    phrase('released', { Requests, ms: 20 }),
+    phrase('node-silent', { node: 1 }),
+    phrase('node-lost', { node: 1, detail: 'no answer' }),
+  );
+  expect(tellFailover('ada', [...proxy, ...nodes, ...structuredClone(nodes)], NAMES)).toEqual([
+    'ada ended without a handover. The other nodes noticed that, and elected cy:',
+    "  cy     asks for pre-votes: the leader's heartbeat is late by more than 140 ms",
+    '  bob    would vote for cy: I hear no leader, and both logs are empty',
+    '  cy     asks for votes in term 3: cy, bob would vote for it',
+    '  bob    votes for cy in term 3: both logs are empty',
+    '  cy     leads in term 3 by the votes of cy, bob (2 of 3)',
+    'What happened to the requests:',
+    '  proxy  holds 1 request until there is a leader',
+    '  proxy  cy leads in term 3, and gets the writes',
+    '  proxy  releases 1 request after 20 ms',
+    '  proxy  ada is silent: its connection is open, but nothing arrives',
+  ]);
+});
+
+test('it is a handover only if a transfer has begun the election that was won', () => {
+  const heading = (...phrases: Phrase[]) => tellFailover('ada', of('cy', ...phrases), NAMES)?.[0];
+  expect(heading(campaigns(3, transfer), wins)).toMatch(/^ada handed over to cy/);
+  expect(heading(campaigns(2, transfer), campaigns(3, preVoteWon), wins)).toMatch(
+    /without a handover/,
+  );
+});
+
+test('without a winner there is no story', () => {
+  expect(tellFailover('ada', of('cy', notices(140)), NAMES)).toBeNull();
+});

@@ -96,9 +96,10 @@ export class Cluster {
   /** Rejects with a `Failure` if the cluster has users, and RELEVO_USER lacks the role root. */
   async requireRoot(): Promise<void> {
     const { status, err } = await this.run(this.client, 'relevo user list');
-    if (status !== REFUSED) return;
+    // Only a wrong login is refused. Without the role root, the list is incomplete, and a note says so.
+    if (status !== REFUSED && !err.includes('role root')) return;
     throw new Failure(
-      `${err}This needs a user with the role root. Run \`export RELEVO_USER=root:PASSWORD\` with your password, and repeat the command.`,
+      `${status === REFUSED ? err : ''}This needs a user with the role root. Run \`export RELEVO_USER=root:PASSWORD\` with your password, and repeat the command.`,
     );
   }
 

@@ -112,6 +112,15 @@ export class Cluster {
     return DEGRADED.includes(status) ? 'degraded' : 'down';
   }
 
+  /** Whether the node with this id is healthy and may vote. A cluster can be healthy while the node is a learner, or no member. */
+  async isHealthyVoter(id: number): Promise<boolean> {
+    const { out } = await this.run(this.client, 'env -u RELEVO_USER relevo cluster -o json');
+    const { nodes = [] } = JSON.parse(out || '{}') as {
+      nodes?: { counts: boolean; state?: { nodeId: number } }[];
+    };
+    return nodes.some(({ counts, state }) => counts && state?.nodeId === id);
+  }
+
   runs(host: Host): boolean {
     return this.instanceOf(host)?.state === 'running';
   }

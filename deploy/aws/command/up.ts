@@ -162,12 +162,10 @@ async function installHosts(
   const results = await Promise.allSettled(hosts.filter((host) => !isInstalled(host)).map(install));
   for (const result of results) if (result.status === 'rejected') throw result.reason;
   for (const node of refused) {
-    // The cluster is healthy if an interrupted run has done this already.
-    if ((await cluster.health()) !== 'healthy')
-      await cluster.must(
-        cluster.client,
-        `relevo member replace ${nodesOf(plan).indexOf(node) + 1}`,
-      );
+    const id = nodesOf(plan).indexOf(node) + 1;
+    // An interrupted run may have done this already. If it has done only a part, `member replace` continues.
+    if (!(await cluster.isHealthyVoter(id)))
+      await cluster.must(cluster.client, `relevo member replace ${id}`);
     noteInstalled(cluster, node, release);
     console.log(`${node.name} has the data, and is a voter again.`);
   }

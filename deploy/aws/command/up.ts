@@ -62,6 +62,7 @@ export async function replace(cluster: Cluster, consent: Consent): Promise<void>
   const { plan } = cluster;
   cluster.requireFinished();
   const missing = await startHosts(cluster);
+  if (plan.recovery === undefined) await renewCertificates(cluster);
   const lost = findLostNodes(plan, missing);
   const isLost =
     plan.recovery === undefined
@@ -104,6 +105,24 @@ export async function upgrade(cluster: Cluster): Promise<void> {
       `Give your program its new certificate: ${certificatesOf(folder, { name: APP, role: 'client' })}`,
     );
   await finish(cluster);
+}
+
+/** With expired certificates, the running hosts can neither become healthy nor accept a new node. This restarts none of them. */
+async function renewCertificates(cluster: Cluster): Promise<void> {
+  const { hosts } = cluster.plan;
+  // A certificate contains the address, which a host gets at its first launch.
+  if (hosts.some(({ address }) => address === undefined)) return;
+  await makeCertificates(cluster, 'expiring');
+  for (const host of hosts) {
+    const { installed } = host;
+    if (installed === undefined || !isInstalled(host) || !cluster.runs(host) || host.isChanging)
+      continue;
+    const wanted = describeInstallation(cluster, host, installed.release);
+    if (wanted.rest === installed.rest || wanted.settings !== installed.settings) continue;
+    console.log(`Updating ${host.name} ...`);
+    await matchHost(cluster, host, installed.release);
+    noteInstalled(cluster, host, installed.release);
+  }
 }
 
 function refuseLost({ plan }: Cluster, lost: readonly Host[]): void {

@@ -91,7 +91,8 @@ export async function upgrade(cluster: Cluster): Promise<void> {
     cluster,
     plan.hosts.filter((host) => cluster.instanceOf(host) === undefined || !isInstalled(host)),
   );
-  await startHosts(cluster);
+  // An instance that was shutting down is gone only now.
+  refuseLost(cluster, await startHosts(cluster));
   const release = await buildRelease(folder);
   await makeCertificates(cluster, 'all');
   await changeHosts(cluster, () => release);

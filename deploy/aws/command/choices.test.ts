@@ -28,6 +28,12 @@ test('accepts the settings of nodes and proxies in one file', async () => {
   await expect(checkChoices({}, { settings, archiveEnv: '' })).resolves.toBeUndefined();
 });
 
+test('accepts a setting that needs the token of the host', async () => {
+  await expect(
+    checkChoices({}, { settings: 'CONTROL=true', archiveEnv: '' }),
+  ).resolves.toBeUndefined();
+});
+
 test.each([
   ['LOG_LEVEL=loud', 'LOG_LEVEL is "loud"'],
   ['LOG_LEVL=info', 'LOG_LEVL'],

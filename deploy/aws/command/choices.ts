@@ -90,10 +90,12 @@ function checkSettings(text: string, scratch: string): void {
     throw new Failure(
       `This command chooses ${fixed.join(', ')}. Remove that from the file of --settings.`,
     );
+  // install.sh gives each proxy a token, which CONTROL=true needs.
+  const token = 'DASHBOARD_TOKEN' in parse(text) ? {} : { DASHBOARD_TOKEN: 'made-by-install-sh' };
   writeFileSync(join(scratch, '.env'), text);
   try {
     loadNodeChoices([], {}, scratch);
-    loadProxyConfig([], {}, scratch);
+    loadProxyConfig([], token, scratch);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     throw new Failure(error.message.replaceAll(join(scratch, '.env'), 'the file of --settings'));

@@ -2,7 +2,9 @@
  * The size of tests that try many inputs. `TEST_SIZE` multiplies it. The default is 0.05, or 0.2 if long files run (jest.config.js).
  * CI has 0.2 for the short files and 1 for the long ones. `npm run proof` has 3.
  */
-import process from 'node:process';
+
+// The dashboard's tests use this file too, and have no types of Node.
+declare const process: { readonly env: Readonly<Record<string, string | undefined>> };
 
 const CI_FACTOR = 0.2;
 const FACTOR = Number(process.env['TEST_SIZE'] ?? CI_FACTOR);

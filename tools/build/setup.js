@@ -53,7 +53,9 @@ async function setUp() {
 async function build() {
   console.error(`relevo: building${withTypes() ? ", with the library's types" : ''} ...`);
   const { buildAll } = await import('./build.js');
+  const begun = Date.now();
   await buildAll({ withTypes: withTypes() });
+  console.error(`relevo: built in ${((Date.now() - begun) / 1000).toFixed(1)} s`);
 }
 
 /** Compares the lock file with npm's record of what it has installed. So `npm ci` and `npm install` count too. */

@@ -21,7 +21,10 @@ import { copyRepository, npm } from '../end-to-end/releases/package.js';
 import { packageJson, repositoryFiles, ROOT, runNode, textOf } from './tree.js';
 
 const VOTER = 'core/raft/voter.ts';
-const BUILT = { status: 0, output: 'relevo: building ...\n' };
+const BUILT = {
+  status: 0,
+  output: expect.stringMatching(/^relevo: building \.{3}\nrelevo: built in \S+ s\n$/) as string,
+};
 const TIMEOUT_MS = 600_000;
 
 const clone = copyRepository(repositoryFiles());

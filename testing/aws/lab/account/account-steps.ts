@@ -63,9 +63,9 @@ const foreignStack: Step<Account> = {
     await account.aws(`cloudformation create-stack --stack-name staging --template-body '${body}'`);
     for (const command of ['down', 'up'])
       await account.fails(`${command} --name staging --yes`, /is not a Relevo cluster/);
-    assert.match(await account.aws('sqs list-queues'), /orders/);
+    assert.equal(await account.aws(STACKS), 'staging');
     await account.aws('cloudformation delete-stack --stack-name staging');
-    return 'its queue is still there';
+    return 'the stack is still there';
   },
 };
 

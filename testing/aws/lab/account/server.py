@@ -10,6 +10,7 @@ import itertools
 import json
 import logging
 import sys
+import warnings
 
 from moto.cloudformation.models import cloudformation_backends
 from moto.core import DEFAULT_ACCOUNT_ID as ACCOUNT
@@ -113,7 +114,8 @@ InstanceResponse.terminate_instances = noted_terminate_instances
 Instance.terminate = begin_termination
 Instance.cpu_options = property(lambda instance: {"CoreCount": vcpus(instance.instance_type), "ThreadsPerCore": 1})
 
-logging.getLogger("werkzeug").setLevel(logging.ERROR)
+logging.disable(logging.WARNING)
+warnings.filterwarnings("ignore", "Tried to parse AWS::EC2::KeyPair")
 # It has one thread, so the lab never sees half of a call.
 server = make_server(sys.argv[1], int(sys.argv[2]), serve)
 print("listening", flush=True)

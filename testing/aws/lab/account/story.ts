@@ -57,6 +57,11 @@ async function startProgram({ site }: Account, printed: string): Promise<void> {
   const app = await site.launchWithClone('app', { address: '172.31.255.2', group: 'app' });
   cpSync(site.host('laptop').seen(folder), app.seen('/root/tls'), { recursive: true });
   const program = `node /srv/relevo/dist/testing/aws/lab/account/writer.js ${addresses} /root/tls`;
+  await until(
+    'app boots',
+    WAIT_MS_MAX,
+    async () => (await app.run('systemctl is-active multi-user.target')).status === 0 || undefined,
+  );
   await app.must(`systemd-run --unit writer -p StandardOutput=file:/root/output ${program}`);
 }
 
@@ -207,7 +212,10 @@ const terminateLeader: Step<Account> = {
   async run(account) {
     const crash = await account.succeeds('terminate-leader', LOGIN);
     assert.match(crash, /OK: no write failed, was lost/);
-    assert.match(crash, /votes/);
+    assert.match(
+      crash,
+      /ended without a handover[^]*vote[^]*What happened to the requests:\n +proxy/,
+    );
     assert.doesNotMatch(crash, /handed over/);
     await account.fails('terminate-leader', /cannot lose a node now/, LOGIN);
     await account.fails('up', /has lost \w+\. Run: npm run aws -- replace/, LOGIN);
@@ -254,7 +262,7 @@ const files: Step<Account> = {
   async run(account) {
     const count = await stopProgram(account);
     const text = await account.succeeds('files', LOGIN);
-    assert.equal(text.match(new RegExp(`app/${count - 1}\\b`, 'g'))?.length, 3, text);
+    assert.equal(text.match(new RegExp(`put app/${count - 1}\\b`, 'g'))?.length, 3, text);
     assert.match(text, /of ada, bob and cy are equal/);
     return `${2 * count} calls, and none has failed`;
   },

@@ -7,7 +7,7 @@ import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Relevo } from '#services/client/package/index.js';
 
-const PAUSE_MS = 100;
+const PAUSE_MS = 500;
 
 const [, , addresses = '', directory = ''] = process.argv;
 const stop = new AbortController();

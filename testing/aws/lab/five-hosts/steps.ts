@@ -95,7 +95,6 @@ const install: Step<FiveHosts> = {
 const dashboard: Step<FiveHosts> = {
   name: 'dashboard',
   shows: 'the laptop reaches the dashboard through the tunnel with the token, and in no other way',
-  isLong: true,
   async run(world) {
     const tunnel = world.type(world.pages.take('dashboard'));
     const [, address = '', token = ''] = await tunnel.shows(/(http:\S+)#token=(\S+)\n/);
@@ -147,7 +146,6 @@ const orderly: Step<FiveHosts> = {
   name: 'terminate',
   shows:
     'the leader’s instance is terminated in order while the probe writes; the files of the others are equal',
-  isLong: true,
   async run(world) {
     await typed(world, world.pages.take('transfer'));
     const [lost, summary] = await terminateLeader(world, 'orderly');
@@ -193,7 +191,6 @@ const inspect: Step<FiveHosts> = {
 const replace: Step<FiveHosts> = {
   name: 'replace',
   shows: 'an empty instance replaces the lost node, and gets the data',
-  isLong: true,
   async run(world) {
     await world.launch('dee');
     await world.prependSshConfig(world.pages.take('ssh-config-dee'));

@@ -5,7 +5,7 @@ import { entryText } from '../raft/testing/entry-text.js';
 import { commands, StorageHarness, type RecoveredWithLines } from '#simulator/cluster/index.js';
 import { RULES } from './rules.js';
 import type { StorageEvent } from './types.js';
-import { sized } from '#testing/jest/size.js';
+import { sized, upTo } from '#testing/jest/size.js';
 
 type Action =
   | { readonly do: 'append'; readonly count: number }
@@ -273,7 +273,7 @@ test('a conflict that is cut but not synced away can look like damage: hence the
   ];
   const refusals = (rules: typeof RULES): number => {
     let count = 0;
-    for (let seed = 0; seed < 200; seed++) {
+    for (let seed = 0; seed < upTo(200); seed++) {
       try {
         play(seed, script, rules);
       } catch (error) {

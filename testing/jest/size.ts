@@ -22,3 +22,6 @@ export function sized(count: number, least = 1): number {
 export function upTo(count: number, least = 1): number {
   return Math.max(least, Math.ceil(count * Math.min(1, FACTOR / CI_FACTOR)));
 }
+
+/** The step of a loop over all bytes of a file. It is 1 in CI and above. */
+export const BYTE_STEP = Math.ceil(CI_FACTOR / FACTOR);

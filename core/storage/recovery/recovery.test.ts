@@ -11,6 +11,7 @@ import {
   written,
   type Outcome,
 } from '../testing/damaged.js';
+import { BYTE_STEP } from '#testing/jest/size.js';
 
 const decoder = new TextDecoder();
 const encoder = new TextEncoder();
@@ -53,7 +54,7 @@ test.each([
   let refused = 0;
   // Most refusals are equal, and `expect` is slow.
   const refusals = new Map<string, { code: string; message: string; untouched: boolean }>();
-  for (let at = 0; at < file.length; at++) {
+  for (let at = 0; at < file.length; at += BYTE_STEP) {
     for (const flip of [0x01, 0x0a ^ (file[at] ?? 0)]) {
       if (flip === 0) continue;
       const changed = file.slice();
@@ -67,7 +68,7 @@ test.each([
       }
     }
   }
-  expect(refused).toBeGreaterThan(file.length);
+  expect(refused).toBeGreaterThan(file.length / BYTE_STEP);
   for (const { code, message, untouched } of refusals.values()) {
     expect([code, untouched]).toEqual(['damaged', true]);
     expect(message).toContain(path);

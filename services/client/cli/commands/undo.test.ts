@@ -6,6 +6,7 @@ import type { RelevoClient } from '../../index.js';
 import { splitWords } from '../prompt/shell-words.js';
 import { TestWorld } from '../testing/test-world.js';
 import { withSteppedClock } from '../testing/stepped-clock.js';
+import { BYTE_STEP } from '#testing/jest/size.js';
 
 let world: TestWorld;
 let client: RelevoClient;
@@ -476,7 +477,7 @@ test.each([
 test('an export that is cut at any byte deletes nothing, and writes no part of a value', async () => {
   await write('a=11 b=22');
   const text = (await run('export')).out.trimEnd();
-  for (let length = 0; length <= text.length; length++) {
+  for (let length = text.length; length >= 0; length -= BYTE_STEP) {
     world.input = Buffer.from(text.slice(0, length));
     const { exit } = await run('import - --all --prune --yes');
     await run('import - --yes');

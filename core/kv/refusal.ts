@@ -117,7 +117,7 @@ export function comparesTooExpensive(passesMax: number): Refused {
 
 export function notAuthenticated(): Refused {
   const message =
-    'authentication is enabled, and the request has no user; log in (relevo --user NAME:PASSWORD).';
+    'authentication is enabled, and the request has no user; log in (relevo --user NAME:PASSWORD, or set RELEVO_USER).';
   return refused('not-authenticated', message);
 }
 

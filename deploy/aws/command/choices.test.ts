@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import process from 'node:process';
 import { checkChoices, mergeChoices, readUserFiles } from './choices.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'relevo-choices-'));
@@ -46,4 +47,13 @@ test.each([
 test('refuses an archive without keys', async () => {
   const files = { settings: '', archiveEnv: 'AWS_REGION=eu-west-1' };
   await expect(checkChoices({ archive: 's3://bucket' }, files)).rejects.toThrow('--archive-env');
+});
+
+test('refuses an archive without a login, if the user has one', async () => {
+  const files = { settings: '', archiveEnv: 'AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b' };
+  process.env['RELEVO_USER'] = 'root:secret';
+  const check = checkChoices({ archive: 's3://bucket' }, files).finally(
+    () => delete process.env['RELEVO_USER'],
+  );
+  await expect(check).rejects.toThrow('the archiver needs one too');
 });

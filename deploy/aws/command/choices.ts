@@ -68,6 +68,11 @@ export async function checkChoices({ archive, restore }: Choices, files: UserFil
         'AWS_REGION=..., AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=... in that file.',
     );
   }
+  if (archive !== undefined && process.env['RELEVO_USER'] && !credentials['RELEVO_USER']) {
+    throw new Failure(
+      'You use a login, so the archiver needs one too. Add the line RELEVO_USER=root:PASSWORD to the file of --archive-env.',
+    );
+  }
   const scratch = mkdtempSync(join(tmpdir(), 'relevo-aws-'));
   try {
     checkSettings(files.settings, scratch);

@@ -94,6 +94,7 @@ export async function upgrade(cluster: Cluster): Promise<void> {
   // An instance that was shutting down is gone only now.
   refuseLost(cluster, await startHosts(cluster));
   const release = await buildRelease(folder);
+  if (release === plan.release) console.log('The cluster already has the release of this clone.');
   await makeCertificates(cluster, 'all');
   await changeHosts(cluster, () => release);
   plan.release = release;

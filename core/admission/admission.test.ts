@@ -8,7 +8,8 @@ import {
   type Reply,
   type Request,
 } from '../envelope/frames.js';
-import { Admission } from './admission.js';
+import { encode } from '../protobuf/index.js';
+import { Admission, laneOfKind, laneOfMethod } from './admission.js';
 import { ABANDONED_REQUEST_MS, REQUEST_BYTES_MIN, SHARE_BYTES } from './fair-queue.js';
 import { StreamAdmission } from './stream-admission.js';
 
@@ -320,4 +321,18 @@ describe('frames that are counted', () => {
     expect(client.refused.map(({ code }) => code)).toEqual(['invalid', 'unimplemented']);
     expect([client.admitted.length, client.session.unansweredCount]).toEqual([1, 1]);
   });
+});
+
+test('stale reads do not wait behind the linearizable reads of their address', () => {
+  const admission = new Admission(MIB, () => undefined);
+  const { Range } = METHODS;
+  const laneOf = (serializable: boolean) =>
+    laneOfMethod(Range, encode(Range.request, { key: 'a', serializable }));
+  admission.enter(laneOfKind(RequestKind.read), USER, SHARE_BYTES);
+  const lanes = [laneOf(false), laneOf(true), laneOfKind(RequestKind.staleRead)];
+  expect(lanes.map((lane) => admission.enter(lane, USER, 0).isWaiting)).toEqual([
+    true,
+    false,
+    false,
+  ]);
 });

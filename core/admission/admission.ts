@@ -8,7 +8,7 @@
 import { ERRORS, type ErrorCode } from '../api/errors.js';
 import { METHODS, type Method } from '../api/methods.js';
 import { receivedBytesMax } from '../api/sizes.js';
-import { MalformedMessage } from '../protobuf/index.js';
+import { decodeViews, MalformedMessage } from '../protobuf/index.js';
 import { RequestKind, type Caller } from '../envelope/frames.js';
 import { FairQueue, type Lane, type Ticket } from './fair-queue.js';
 import { requestMemory, TooComplex } from './message-cost.js';
@@ -34,7 +34,7 @@ const NO_LOGIN = 'no login';
 const REFUSED_ADDRESSES_MAX = 10_000;
 /** While authentication is enabled, these methods succeed only for an authenticated user. */
 const METHODS_OF_USERS: ReadonlySet<number> = new Set(
-  (['Authenticate', 'Range', 'Put', 'DeleteRange', 'Txn'] as const).map(
+  (['Authenticate', 'Range', 'Put', 'Modify', 'DeleteRange', 'Txn'] as const).map(
     (name) => METHODS[name].number,
   ),
 );
@@ -117,9 +117,10 @@ export function laneOfKind(kind: RequestKind): Lane {
     case RequestKind.closeSession:
       return 'writes';
     case RequestKind.read:
-    case RequestKind.staleRead:
     case RequestKind.watch:
       return 'reads';
+    case RequestKind.staleRead:
+      return 'staleReads';
     case RequestKind.login:
       return 'logins';
     default:
@@ -127,10 +128,22 @@ export function laneOfKind(kind: RequestKind): Lane {
   }
 }
 
-/**
- * Returns the lane for a call of the API. The call's request is not decoded yet, so each transaction counts as a write.
- */
-export function laneOfMethod({ name, route }: Method): Lane {
-  if (typeof route === 'function') return name === 'Txn' ? 'writes' : 'reads';
+/** Returns the lane for a call of the API. A transaction would take too long to decode here, so each counts as a write. */
+export function laneOfMethod({ name, route }: Method, request: Uint8Array): Lane {
+  if (typeof route === 'function') return name === 'Txn' ? 'writes' : laneOfRange(request);
   return route === 'proxy' ? 'other' : laneOfKind(RequestKind[route]);
+}
+
+/** A range has 13 fields. The limit bounds the work for a request that repeats them. */
+const RANGE_FIELDS_MAX = 32;
+
+function laneOfRange(request: Uint8Array): Lane {
+  try {
+    return decodeViews(METHODS.Range.request, request, RANGE_FIELDS_MAX).serializable
+      ? 'staleReads'
+      : 'reads';
+  } catch (error) {
+    if (error instanceof MalformedMessage) return 'reads';
+    throw error;
+  }
 }

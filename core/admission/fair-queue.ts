@@ -22,8 +22,11 @@ export const REQUEST_BYTES_MIN = 4 * 1024;
  */
 export const ABANDONED_REQUEST_MS = 5_000;
 
-/** An address has one share in each lane, so that slow writes or logins do not delay the renewal of a lease. */
-export type Lane = 'writes' | 'reads' | 'logins' | 'other';
+/**
+ * An address has one share in each lane, so that slow writes or logins do not delay the renewal of a lease, and reads that
+ * wait for a leader do not delay stale ones.
+ */
+export type Lane = 'writes' | 'reads' | 'staleReads' | 'logins' | 'other';
 
 /** The place of one request in the queue. */
 export interface Ticket {
@@ -76,6 +79,7 @@ export class FairQueue {
   readonly #shares: Record<Lane, Map<string, Share>> = {
     writes: new Map(),
     reads: new Map(),
+    staleReads: new Map(),
     logins: new Map(),
     other: new Map(),
   };

@@ -68,7 +68,11 @@ export class Dispatcher {
 
   /** When `processWaiting` must look for requests that have timed out, or keep the proxy's session alive. */
   get deadline(): number {
-    return Math.min(this.#sweepAt, this.#clients.proxySession.keepAliveAt);
+    return Math.min(
+      this.#sweepAt,
+      this.#clients.proxySession.keepAliveAt,
+      this.monotonicReads.deadline,
+    );
   }
 
   receiveRequests(connection: ClientId, requests: readonly Request[], now: number): void {
@@ -138,7 +142,7 @@ export class Dispatcher {
   processWaiting(now: number): boolean {
     const isRefusing = this.#clients.isStopping || this.twoClustersRefusal !== null;
     const hasMoreToReject = isRefusing && this.#rejectUnsent(now);
-    for (const pending of this.monotonicReads.takeBackWithoutLeader()) this.#enqueue(pending, now);
+    for (const pending of this.monotonicReads.takeBackInOutage(now)) this.#enqueue(pending, now);
     if (now >= this.#sweepAt) this.#sweepTimeouts(now);
     const due = this.#clients.proxySession.takeDueRequest(this.#clients.isStopping, now);
     if (due !== null) this.#enqueue(this.#createPending(this.#sessionLink, due, 'write', now), now);
@@ -262,7 +266,7 @@ export class Dispatcher {
     now: number,
   ): void {
     requests.recordStreamMessage(pending, now);
-    if (pending.isSettled || !this.monotonicReads.accept(pending, reply)) {
+    if (pending.isSettled || !this.monotonicReads.accept(pending, reply, now)) {
       requests.withdraw(pending);
       if (!pending.isSettled) this.#enqueue(pending, now);
       return;
@@ -279,7 +283,10 @@ export class Dispatcher {
     node.requests.complete(pending);
     if (pending.isSettled) return;
     const { proxySession } = this.#clients;
-    if (!this.monotonicReads.accept(pending, reply) || proxySession.tryRenumber(pending, reply)) {
+    if (
+      !this.monotonicReads.accept(pending, reply, now) ||
+      proxySession.tryRenumber(pending, reply)
+    ) {
       this.#enqueue(pending, now);
       return;
     }

@@ -116,12 +116,30 @@ test.each([
 });
 
 describe('without a leader', () => {
-  function loseLeader(bench: Bench): void {
+  function loseLeader(bench: Bench, forMs = 2_000): void {
     bench.handle({ type: 'node-lost', node: 1 });
     for (const node of [2, 3]) bench.state(node, { leader: 0 });
+    wait(bench, forMs);
   }
 
-  test('a stale read answers at once, from the newest node', () => {
+  function wait(bench: Bench, ms: number): void {
+    for (let left = ms; left > 0; left -= 100) {
+      bench.pass(100);
+      for (const node of [2, 3]) bench.state(node, { leader: 0 });
+    }
+  }
+
+  test('a stale read does not go back during a failover', () => {
+    const bench = afterWrite();
+    loseLeader(bench, 100);
+    bench.request(CLIENT, stale(2));
+    answer(bench, at(9));
+    wait(bench, 1_500);
+    bench.elect(2, { term: 2 });
+    expect([answer(bench, at(10)).kind, revisions(bench)]).toEqual([RequestKind.read, [10]]);
+  });
+
+  test('after two seconds, a stale read answers at once, from the newest node', () => {
     const bench = afterWrite();
     loseLeader(bench);
     bench.state(3, { leader: 0, revision: 9 });
@@ -129,12 +147,12 @@ describe('without a leader', () => {
     expect([answer(bench, at(9)).node, revisions(bench)]).toEqual([3, [9]]);
   });
 
-  test('a read that was repeated does not wait for the next leader', () => {
+  test('a read that was repeated waits only two seconds for the next leader', () => {
     const bench = afterWrite();
     bench.request(CLIENT, stale(2));
     answer(bench, at(9));
     expect(bench.takeSent(2)).toMatchObject([{ kind: RequestKind.read }]);
-    bench.state(1, { leader: 0 });
+    loseLeader(bench);
     expect(answer(bench, at(9))).toMatchObject({ kind: RequestKind.staleRead, ...range() });
     expect(revisions(bench)).toEqual([9]);
   });

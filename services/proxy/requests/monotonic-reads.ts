@@ -5,7 +5,8 @@
  * behind, the proxy drops that answer, and repeats the read as a linearizable one. So a node needs no support for this
  * rule, and a revision that is remembered wrongly costs only time.
  *
- * Without a leader, an older answer is better than none. Only "future revision" is never taken from a stale read: the
+ * The repeated read waits for the next leader, so that nobody notices a failover. In a longer outage, an older answer is better than
+ * none. Only "future revision" is never taken from a stale read: the
  * revision may exist, and etcd's clients do not retry that error.
  */
 import { ERRORS } from '#core/api/errors.js';
@@ -29,12 +30,17 @@ const READS_OF_KEYS: readonly number[] = [
   METHODS.Txn.number,
 ];
 
+/** An older answer is held back for this long after the loss of the leader. Most elections take less. */
+const FAILOVER_MS_MAX = 2_000;
+
 export class MonotonicReads {
   readonly #rules: RouterRules;
   readonly #duties: Duties;
   #newestRevision = 0;
   /** Whether a pending request may have a `staleRequest`. */
   #hasRepeated = false;
+  /** From this time on, older answers are accepted. It is Infinity while there is a leader. */
+  #outageAt = -Infinity;
 
   constructor(rules: RouterRules, duties: Duties) {
     this.#rules = rules;
@@ -43,6 +49,11 @@ export class MonotonicReads {
 
   get newestRevision(): number {
     return this.#newestRevision;
+  }
+
+  /** When `takeBackInOutage` is due, in ms. */
+  get deadline(): number {
+    return this.#hasRepeated ? this.#outageAt : Infinity;
   }
 
   /** Starts afresh, because the cluster was wiped or restored. */
@@ -62,7 +73,7 @@ export class MonotonicReads {
    * Records the revision of a node's reply, and returns whether the client may get that reply. If not, `pending` has
    * become a linearizable read, which the caller must send again.
    */
-  accept(pending: PendingRequest, reply: Reply): boolean {
+  accept(pending: PendingRequest, reply: Reply, now: number): boolean {
     const { type, request, position, knownRevision } = pending;
     const revision = readRevision(reply, pending.isWatch);
     if (revision !== null && revision > this.#newestRevision) this.#newestRevision = revision;
@@ -70,9 +81,7 @@ export class MonotonicReads {
     if (type !== 'stale' || position !== undefined || !READS_OF_KEYS.includes(request.method))
       return true;
     const isOlder =
-      revision !== null &&
-      this.#duties.writes.writer !== null &&
-      this.#rules.isTooOld(revision, knownRevision);
+      revision !== null && !this.#isOutage(now) && this.#rules.isTooOld(revision, knownRevision);
     if (!isOlder && !isFutureRevision(reply)) return true;
     const { payload, readsCurrentData } = toLinearizable(request);
     if (isOlder && !readsCurrentData) return true;
@@ -82,10 +91,10 @@ export class MonotonicReads {
     return false;
   }
 
-  /** If the leader is lost, makes the repeated reads stale again, and returns them. The caller must send them again. */
-  takeBackWithoutLeader(): PendingRequest[] {
-    const { writes, queue, health } = this.#duties;
-    if (!this.#hasRepeated || writes.writer !== null) return [];
+  /** Call it after each event. In an outage, it makes the repeated reads stale again, and returns them. The caller must send them again. */
+  takeBackInOutage(now: number): PendingRequest[] {
+    const { queue, health } = this.#duties;
+    if (!this.#isOutage(now) || !this.#hasRepeated) return [];
     this.#hasRepeated = false;
     const queued = queue.removeUnless(({ staleRequest }) => staleRequest === null);
     const sent = health.nodes
@@ -98,6 +107,12 @@ export class MonotonicReads {
       pending.staleRequest = null;
     }
     return reads;
+  }
+
+  #isOutage(now: number): boolean {
+    const hasLeader = this.#duties.writes.writer !== null;
+    this.#outageAt = hasLeader ? Infinity : Math.min(this.#outageAt, now + FAILOVER_MS_MAX);
+    return now >= this.#outageAt;
   }
 }
 

@@ -45,7 +45,7 @@ export class Upstream {
   /** Sends a request in its turn. Returns the function that cancels it. */
   send(method: Method, payload: Uint8Array, caller: Caller, listener: Listener): () => void {
     const { admission } = this.host;
-    const ticket = admission.enter(laneOfMethod(method), caller, payload.length);
+    const ticket = admission.enter(laneOfMethod(method, payload), caller, payload.length);
     let id = 0;
     ticket.onTurn = () => {
       id = this.start(method, payload, caller, (result) => {

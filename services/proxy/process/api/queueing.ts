@@ -35,7 +35,7 @@ export function enterQueue(
   const bytes = admission.measure(method.path, request);
   if (typeof bytes !== 'number') throw apiError(bytes.code, bytes.message);
   // A stream of watches must not wait behind the reads of its address, which may wait for memory.
-  const lane = method.requestStream ? 'other' : laneOfMethod(method);
+  const lane = method.requestStream ? 'other' : laneOfMethod(method, request);
   return admission.enter(lane, call.caller, bytes + (call.caller.token?.length ?? 0));
 }
 

@@ -119,6 +119,8 @@ export const ERRORS = {
   'lease-not-found': refused('notFound', 'requested lease not found'),
   'lease-exists': refused('failedPrecondition', 'lease already exists'),
   'lease-ttl-too-large': refused('outOfRange', 'too large lease TTL'),
+  /** The value of the key does not suit the write: a counter is no whole number, or would overflow. */
+  'wrong-value': refused('failedPrecondition'),
 
   // Watch streams, locks and elections of the proxy. Their texts have no prefix in etcd.
   /** The client must open its watch stream again. */

@@ -121,6 +121,7 @@ const ROWS = {
   DescribeMembers: { number: 87, route: 'read' },
   ChangeMember: { number: 88, route: 'write' },
   TransferLeadership: { number: 89, route: 'leaderRead' },
+  Modify: { number: 90, route: 'write', http: ['relevo/kv/modify'] },
 } as const satisfies { readonly [Name in MethodName]: Row<RequestOf<Name>> };
 
 function authChange(number: number, path: string) {

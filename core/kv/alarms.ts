@@ -49,7 +49,7 @@ export function checkAlarms(
   if (alarms.some(({ type }) => type === AlarmType.CORRUPT)) {
     return refused('corrupt', `the alarm CORRUPT is active; ${remedy}`);
   }
-  const grows = kind === 'grant' || addsData(operation as Operation);
+  const grows = kind === 'grant' || kind === 'modify' || addsData(operation as Operation);
   return grows && alarms.some(({ type }) => type === AlarmType.NOSPACE)
     ? refused('no-space', `the alarm NOSPACE is active; ${remedy}`)
     : null;

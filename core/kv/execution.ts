@@ -5,6 +5,7 @@
  * needs no rollback. All changes of an operation get the same revision. The generators yield when `counter.left`, their
  * budget of work, is used up (`work.ts`).
  */
+import { isOwnLease } from '../api/reserved.js';
 import { copies } from '../protobuf/index.js';
 import { AnswerReader } from './ranges/answer-reader.js';
 import type { Item } from './data/item.js';
@@ -16,6 +17,7 @@ import {
   revisionInFuture,
   noKeyToKeep,
   leaseNotFound,
+  leaseOfKey,
 } from './refusal.js';
 import { checkQuota, type State } from './state.js';
 import type { StoredPair } from './data/stored-pair.js';
@@ -177,12 +179,13 @@ export function listSteps(operation: Operation, branches: Branches): readonly Si
 
 type KeysAndLeases = Pick<State, 'keyspace' | 'leases'>;
 
-/** Refuses a put whose lease does not exist, or that keeps the value or the lease of a missing key. */
+/** Refuses a put whose lease does not exist or belongs to another key, or that keeps the value or the lease of a missing key. */
 export function checkPut(
   { key, lease, ignoreValue, ignoreLease }: Put,
   { keyspace, leases }: KeysAndLeases,
 ): Refused | null {
   if (lease !== NO_LEASE && leases.get(lease) === undefined) return leaseNotFound(lease);
+  if (isOwnLease(lease) && keyspace.get(key)?.lease !== lease) return leaseOfKey(lease);
   const needsExistingKey = ignoreValue ?? ignoreLease;
   return needsExistingKey && keyspace.get(key) === undefined ? noKeyToKeep(key) : null;
 }
@@ -230,7 +233,11 @@ function checkRevision(range: Range, keyspace: Keyspace): Refused | null {
 }
 
 /** Evaluates one compare. As in etcd, a compare of a range must be true for each key in it. */
-function* evaluateCompare(compare: Compare, keyspace: Keyspace, asOf: number): Steps<boolean> {
+export function* evaluateCompare(
+  compare: Compare,
+  keyspace: Keyspace,
+  asOf: number,
+): Steps<boolean> {
   const { counter } = keyspace;
   if (compare.end === null) {
     const pair = keyspace.getAsOf(compare.key, asOf);
@@ -268,7 +275,7 @@ function matchesPair(compare: Compare, pair: StoredPair, counter: WorkCounter): 
   return compareValues(copies.read(pair.valueBytes, 0, length), compare.value, result);
 }
 
-function compareValues<T extends LeaseId | string>(
+export function compareValues<T extends LeaseId | string>(
   actual: T,
   expected: T,
   result: Compare['result'],

@@ -40,6 +40,8 @@ export type { Compact, CompactResult } from './operations/compact.js';
 export type { MemberChange } from './operations/change-member.js';
 export type { ClusterContext, LeaseDeadlines } from './operations/definition.js';
 export type { Grant, GrantResult } from './operations/grant.js';
+export { holdsFor } from './operations/compare.js';
+export { addToCounter } from './operations/modify.js';
 export type { Revoke, RevokeResult } from './operations/revoke.js';
 export { watchResponse } from './operations/watch.js';
 export type { SaveSnapshot } from './operations/snapshot.js';
@@ -57,6 +59,7 @@ export { productionRules, type StateRules } from './rules.js';
 export {
   READER_CLOSED,
   authDisabled,
+  describeManyLeases,
   loginExpired,
   loginFailed,
   refused,

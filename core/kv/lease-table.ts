@@ -1,7 +1,12 @@
 /**
  * The leases of the replicated state. When a lease expires or is revoked, the keys attached to it are deleted. The
  * state has no deadlines: the leader measures the deadlines on its own clock (`services/leader/expiry.ts`).
+ *
+ * A key with a time to live has its own lease. That lease ends when the key leaves it, and cannot be kept alive. So the time that
+ * has passed for it can be replicated: it counts from the first reading of the lease clock after its grant
+ * (`services/leader/lease-clock.ts`).
  */
+import { isOwnLease } from '../api/reserved.js';
 import type { Items } from './data/item.js';
 import { KeyIndex } from './data/key-index.js';
 import { binarySearch } from '../collections/binary-search.js';
@@ -28,7 +33,16 @@ export const BEFORE_ALL_LEASES: LeasePosition = { granted: 0, lease: 0 };
 
 const NOT_ENDED = 0;
 
-export interface Lease extends LeaseView {
+/** The first reading of the clock after a grant, or Infinity until then. The leases of one interval share it, so a reading visits no lease. */
+interface Start {
+  clockMs: number;
+}
+
+/** A lease of a client may have been kept alive, so no time counts for it. */
+const NEVER: Start = { clockMs: Infinity };
+
+export interface Lease extends Omit<LeaseView, 'passedMs'> {
+  readonly start: Start;
   /**
    * `NOT_ENDED`, or n if this lease was the n-th lease to end. So `view` can include leases that ended after its call.
    */
@@ -43,6 +57,9 @@ export class LeaseTable {
    */
   #ordered: Lease[] = [];
   #endedCount = 0;
+  #ownCount = 0;
+  #clockMs = 0;
+  #nextStart: Start = { clockMs: Infinity };
   readonly #keysByLease = new Map<LeaseId, KeyIndex>();
   /** All attached keys. So the deletion of a range only visits keys with a lease. */
   readonly #attachedKeys: KeyIndex;
@@ -55,6 +72,27 @@ export class LeaseTable {
 
   get size(): number {
     return this.#leases.size;
+  }
+
+  /** The number of leases that belong to a key. */
+  get ownCount(): number {
+    return this.#ownCount;
+  }
+
+  get clockMs(): number {
+    return this.#clockMs;
+  }
+
+  /** Ignores a reading that is not newer than the last one. */
+  advanceClock(clockMs: number): void {
+    if (clockMs <= this.#clockMs) return;
+    this.#clockMs = clockMs;
+    this.#nextStart.clockMs = clockMs;
+    this.#nextStart = { clockMs: Infinity };
+  }
+
+  describe(lease: Lease): LeaseView {
+    return describeAt(lease, this.#clockMs);
   }
 
   get(lease: LeaseId): Lease | undefined {
@@ -84,9 +122,16 @@ export class LeaseTable {
     return id;
   }
 
-  /** Adds a lease. The lease must come after all other leases in the order of `LeasePosition`. */
-  add({ lease, ttl, granted }: LeaseView): void {
-    const added = { lease, ttl, granted, endOrder: NOT_ENDED };
+  /**
+   * Adds a lease, which must come after all other leases in the order of `LeasePosition`. It replaces a lease with the same id, and
+   * takes over its keys.
+   */
+  add({ lease, ttl, granted, passedMs }: LeaseView): void {
+    this.end(lease);
+    const isOwn = isOwnLease(lease);
+    if (isOwn) this.#ownCount++;
+    const start = passedMs === undefined ? this.#nextStart : { clockMs: this.#clockMs - passedMs };
+    const added = { lease, ttl, granted, start: isOwn ? start : NEVER, endOrder: NOT_ENDED };
     this.#leases.set(lease, added);
     this.#ordered.push(added);
   }
@@ -96,6 +141,7 @@ export class LeaseTable {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
     this.#leases.delete(id);
+    if (isOwnLease(id)) this.#ownCount--;
     lease.endOrder = ++this.#endedCount;
     if (this.#ordered.length < 2 * this.#leases.size + ENDED_LEASES_SLACK) return;
     this.#ordered = this.#ordered.filter((each) => each.endOrder === NOT_ENDED);
@@ -139,7 +185,9 @@ export class LeaseTable {
   #detach(key: ByteString, lease: LeaseId): void {
     const keys = this.#keysByLease.get(lease);
     keys?.delete(key);
-    if (keys?.size === 0) this.#keysByLease.delete(lease);
+    if (keys?.size !== 0) return;
+    this.#keysByLease.delete(lease);
+    if (isOwnLease(lease)) this.end(lease);
   }
 
   /** Returns up to `max` leases after the given position, in the order in which they were granted. */
@@ -165,7 +213,7 @@ export class LeaseTable {
 
   /** Iterates over the leases as they are now, for a snapshot. Later grants and ends do not affect the iteration. */
   view(): Generator<LeaseView, undefined> {
-    return listLeasesAsOf(this.#ordered, this.#ordered.length, this.#endedCount);
+    return listLeasesAsOf(this.#ordered, this.#ordered.length, this.#endedCount, this.#clockMs);
   }
 }
 
@@ -178,9 +226,16 @@ function* listLeasesAsOf(
   ordered: readonly Lease[],
   length: number,
   endedCount: number,
-): Generator<Lease, undefined> {
+  clockMs: number,
+): Generator<LeaseView, undefined> {
   for (let index = 0; index < length; index++) {
     const lease = ordered[index] as Lease;
-    if (lease.endOrder === NOT_ENDED || lease.endOrder > endedCount) yield lease;
+    if (lease.endOrder === NOT_ENDED || lease.endOrder > endedCount)
+      yield describeAt(lease, clockMs);
   }
+}
+
+function describeAt({ lease, ttl, granted, start }: Lease, clockMs: number): LeaseView {
+  const passedMs = clockMs - start.clockMs;
+  return passedMs < 0 ? { lease, ttl, granted } : { lease, ttl, granted, passedMs };
 }

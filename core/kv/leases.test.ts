@@ -162,6 +162,14 @@ describe('leases', () => {
     expect(driver.store.leaseCount).toBeGreaterThan(200_000);
   });
 
+  test('if they fill the store, the refusal says so', () => {
+    const driver = new Driver();
+    driver.apply({ kind: 'member', node: 1, name: '', address: '', storeId: 'a', capacity: 4_000 });
+    while (driver.store.memory < driver.store.quota) grant(driver);
+    const message = expect.stringContaining('10 leases take much of it') as string;
+    expect(write(driver, put('a', '1'))).toMatchObject({ code: 'no-space', message });
+  });
+
   test('the end of a lease with many keys takes several slices, and shows nothing before the last', () => {
     const driver = new Driver();
     const lease = grant(driver);

@@ -31,6 +31,13 @@ export function leaseExists(lease: LeaseId): Refused {
   return refused('lease-exists', `lease ${lease} exists already; use it, or choose another id.`);
 }
 
+export function leaseOfKey(lease: LeaseId): Refused {
+  const message =
+    `lease ${lease} is the time to live of one key, so it cannot be shared or kept alive; ` +
+    'write the key with a new time to live, or grant a lease.';
+  return refused('invalid', message);
+}
+
 /** Refuses a put with `ignoreValue` or `ignoreLease` whose key does not exist. */
 export function noKeyToKeep(key: ByteString): Refused {
   const message =
@@ -54,15 +61,21 @@ export function sessionFull(outstanding: number): Refused {
   return refused('session-full', message);
 }
 
-export function noSpace(quota: number): Refused {
+/** `leases`: the number of leases, if they are what fills the store. */
+export function noSpace(quota: number, leases = 0): Refused {
   const message =
     `the data has reached the quota of ${quota} bytes of memory, which is that of the smallest member; ` +
-    'delete keys, or give the nodes more memory.';
+    (leases === 0
+      ? 'delete keys, or give the nodes more memory.'
+      : `${describeManyLeases(leases)}.`);
   return refused('no-space', message);
 }
 
+export const describeManyLeases = (leases: number): string =>
+  `${leases} leases take much of it, and stay when their keys are deleted: revoke them (\`relevo lease list\`), and let the program revoke or reuse its leases`;
+
 export function heapQuotaExceeded(bytesMax: number): Refused {
-  const message = `leases, users and roles have reached their share of ${bytesMax} bytes of memory; remove some, or let several keys share a lease.`;
+  const message = `leases, keys with a time to live, users and roles have reached their share of ${bytesMax} bytes of memory; remove some, or let several keys share a lease.`;
   return refused('no-space', message);
 }
 

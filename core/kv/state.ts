@@ -68,7 +68,13 @@ export function getMemoryUsage(state: State): MemoryUsage {
 export function checkQuota(state: State, copiedBytes = 0): Refused | null {
   return state.rules.hasSpace(estimateMemory(state) + copiedBytes, state.quota)
     ? null
-    : noSpace(state.quota);
+    : noSpace(state.quota, countFillingLeases(state));
+}
+
+/** Returns the number of leases that clients have granted, if they take a quarter of the quota or more. Otherwise it returns 0. */
+export function countFillingLeases({ leases, quota }: State): number {
+  const count = leases.size - leases.ownCount;
+  return count * MEMORY_OF_LEASE >= quota / 4 ? count : 0;
 }
 
 /**

@@ -20,7 +20,7 @@ import { checkPermission, type Guarded, type Query, answerQuery } from './operat
 import { LONG_RANGE_KEYS, RangeCursor } from './ranges/range-cursor.js';
 import { productionRules, type StateRules } from './rules.js';
 import { SessionTable } from './sessions/session-table.js';
-import { estimateMemory, type State, createEmptyContents } from './state.js';
+import { countFillingLeases, estimateMemory, type State, createEmptyContents } from './state.js';
 import type {
   LeaseId,
   LeaseView,
@@ -409,14 +409,29 @@ export class Store {
     return this.#state.leases.size;
   }
 
+  /** The number of keys with a time to live. */
+  get ownLeaseCount(): number {
+    return this.#state.leases.ownCount;
+  }
+
+  /** See `countFillingLeases`. */
+  get fillingLeases(): number {
+    return countFillingLeases(this.#state);
+  }
+
+  get leaseClockMs(): number {
+    return this.#state.leases.clockMs;
+  }
+
   leaseOf(lease: LeaseId): LeaseView | undefined {
     const found = this.#state.leases.get(lease);
-    return found && copyLease(found);
+    return found && this.#state.leases.describe(found);
   }
 
   /** Returns up to `max` leases after the given position, in the order in which they were granted. */
   leases(after?: LeasePosition, max = Infinity): LeaseView[] {
-    return this.#state.leases.listAfter(after, max, this.#state.keyspace.counter).map(copyLease);
+    const { leases, keyspace } = this.#state;
+    return leases.listAfter(after, max, keyspace.counter).map((lease) => leases.describe(lease));
   }
 
   memberOf(node: number): Member | undefined {
@@ -455,8 +470,6 @@ export class Store {
     for (let lines = next(); lines !== null; lines = next()) yield* lines;
   }
 }
-
-const copyLease = ({ lease, ttl, granted }: LeaseView): LeaseView => ({ lease, ttl, granted });
 
 const copySession = ({ session, opened, lastActivity, owner }: SessionView): SessionView => ({
   owner,

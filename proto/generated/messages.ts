@@ -1532,6 +1532,44 @@ export const OpenSessionResponse: MessageType<OpenSessionResponse, OpenSessionRe
     ],
   );
 
+export interface ModifyRequest<Bytes = string> {
+  key: Bytes;
+  value?: Bytes | undefined;
+  add?: Int64 | undefined;
+  ttl: number;
+  lease: Int64;
+  compare: Compare<Bytes>[];
+}
+export const ModifyRequest: MessageType<ModifyRequest, ModifyRequest<Uint8Array>> = messageType(
+  'relevo.v1.ModifyRequest',
+  (noBytes) => ({ key: noBytes, value: undefined, add: undefined, ttl: 0, lease: 0, compare: [] }),
+  [
+    [1, 'key', 'bytes'],
+    [2, 'value', 'bytes', { oneof: 'change' }],
+    [3, 'add', 'id', { oneof: 'change' }],
+    [4, 'ttl', 'int64'],
+    [5, 'lease', 'id'],
+    [6, 'compare', 'message', { isRepeated: true, type: () => Compare }],
+  ],
+);
+
+export interface ModifyResponse {
+  header?: ResponseHeader | undefined;
+  succeeded: boolean;
+  failedCompare: number;
+  sum: number;
+}
+export const ModifyResponse: MessageType<ModifyResponse, ModifyResponse> = messageType(
+  'relevo.v1.ModifyResponse',
+  () => ({ header: undefined, succeeded: false, failedCompare: 0, sum: 0 }),
+  [
+    [1, 'header', 'message', { type: () => ResponseHeader }],
+    [2, 'succeeded', 'bool'],
+    [3, 'failed_compare', 'uint32'],
+    [4, 'sum', 'int64'],
+  ],
+);
+
 export interface ListLeasesRequest {
   after?: LeaseDescription | undefined;
 }
@@ -2346,6 +2384,13 @@ export const RPCS = {
     path: '/relevo.v1.Extensions/OpenSession',
     request: OpenSessionRequest,
     response: OpenSessionResponse,
+    requestStream: false,
+    responseStream: false,
+  },
+  Modify: {
+    path: '/relevo.v1.Extensions/Modify',
+    request: ModifyRequest,
+    response: ModifyResponse,
     requestStream: false,
     responseStream: false,
   },

@@ -33,6 +33,9 @@ function viewOf(appliedIndex: number, lastIndex: number): LeaderView {
     expiring: {
       auth: { logins: { listAfter: () => [], findByIndex: () => undefined } },
       leases: () => [],
+      leaseCount: 0,
+      ownLeaseCount: 0,
+      leaseClockMs: 0,
       leaseOf: () => undefined,
       sessions: (after) => (after < session.session ? [session] : []),
       sessionOf: () => session,

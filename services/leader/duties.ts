@@ -18,12 +18,16 @@ import {
   leaseExpiry,
   loginExpiry,
   sessionExpiry,
+  unspentMs,
   type LeaseTable,
   type Logins,
   type SessionTable,
 } from './expiry.js';
+import { LeaseClock, type LoggedClock } from './lease-clock.js';
 
 const LOGIN_TIMEOUT_MS = 5 * 60_000;
+/** A failover adds up to two of these to a time to live. With the delays of the checks, that stays below two minutes. */
+const LEASE_CLOCK_INTERVAL_MS = 55_000;
 const REPORTS_PER_LOGIN_TIMEOUT = 10;
 
 export interface LeaderConfig {
@@ -32,6 +36,8 @@ export interface LeaderConfig {
   readonly sessionTimeoutMs: number;
   /** A login ends when it was not used for this time. Default: five minutes, as in etcd. */
   readonly loginTimeoutMs?: number;
+  /** How often the leader logs the lease clock. The simulator shortens it. */
+  readonly leaseClockIntervalMs?: number;
 }
 
 /**
@@ -52,7 +58,10 @@ export interface LeaderView {
     readonly user?: string | undefined;
   };
   /** The part of the replicated state that has the sessions, leases and logins. */
-  readonly expiring: SessionTable & LeaseTable & Logins;
+  readonly expiring: SessionTable &
+    LeaseTable &
+    Logins &
+    LoggedClock & { readonly leaseCount: number };
 }
 
 export interface LeaderDecision {
@@ -73,6 +82,7 @@ export class LeaderDuties {
   readonly leases: Expiry<LeaseTable, LeaseView>;
   readonly logins: Expiry<Logins, Login>;
   #nextCheckAt: number;
+  readonly #leaseClock: LeaseClock;
   readonly #snapshots: SnapshotSchedule;
   readonly #compactions: CompactionSchedule;
   /** Whether the last check returned expiries: commands that end a session, a lease or a login. */
@@ -91,6 +101,7 @@ export class LeaderDuties {
     this.sessions = new Expiry(sessionExpiry(config.sessionTimeoutMs));
     this.leases = new Expiry(leaseExpiry(leaseLifetimeMs));
     this.logins = new Expiry(loginExpiry(deriveLoginTimes(config).lifetimeMs));
+    this.#leaseClock = new LeaseClock(config.leaseClockIntervalMs ?? LEASE_CLOCK_INTERVAL_MS, now);
     this.#snapshots = new SnapshotSchedule(config.snapshot, now);
     this.#nextCheckAt = now + CHECK_EVERY_MS;
   }
@@ -112,8 +123,11 @@ export class LeaderDuties {
         leases.renew(lease, ttl * 1_000, now);
         return true;
       },
-      // Until the next check, the timer may be that of an earlier lease with this id.
-      leftMs: ({ lease, ttl }) => Math.min(ttl * 1_000, leases.leftMs(lease, now) ?? Infinity),
+      leftMs(view) {
+        // Until the next check, the timer may be that of an earlier lease with this id.
+        const hasTimer = leases.itemOf(view.lease)?.granted === view.granted;
+        return (hasTimer ? leases.leftMs(view.lease, now) : null) ?? unspentMs(view);
+      },
     };
   }
 
@@ -168,7 +182,7 @@ export class LeaderDuties {
   }
 
   /**
-   * Returns the commands that end idle sessions, leases and logins. Returns no commands until the previous expiries are
+   * Returns the commands that end idle sessions, leases and logins, and the lease clock. Returns no commands until the previous expiries are
    * applied. Otherwise a slow cluster would get the same commands again and again, and become even slower.
    */
   #collectExpiries(view: LeaderView, now: number): Command[] {
@@ -183,7 +197,9 @@ export class LeaderDuties {
       ...this.logins.poll(expiring, now),
     ];
     this.#hasProposedExpiries = commands.length > 0;
-    return commands;
+    // Any write of a key may have ended the key's own lease.
+    this.leases.sweep(expiring, expiring.leaseCount);
+    return [...commands, ...this.#leaseClock.poll(expiring, now)];
   }
 
   #planCompaction({ history }: LeaderView, now: number): Command[] {

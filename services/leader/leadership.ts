@@ -76,6 +76,8 @@ export class Leadership {
     this.#duties = new LeaderDuties(config.leader, now, (ttlMs, grantIndex) =>
       leaseLifetimeMs(ttlMs, grantIndex <= lastIndex),
     );
+    // The timers must start from the newest lease clock, which may be in the entries that are not applied yet.
+    this.#duties.holdExpiries(lastIndex);
     records.proposeAgain();
     // A simulated node may have no random generator (`secret`). Such a node then needs an epoch only if its data was
     // restored or imported, in which case `source` is set.

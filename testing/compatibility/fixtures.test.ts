@@ -23,8 +23,8 @@ import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js'
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: 'a727b8428da48108c3eb01276e968d0ccb5b04a5d8425b5fff6dac252ab2f89b',
-    stateHash: '4faf01140d2ce943',
+    sha256: '92ce2d53198c83cbcad7d0e9acd6d8d53f57a59c10e2801b7f773f2ce36bee27',
+    stateHash: '3a91c6a41d1b2a45',
   },
 ];
 

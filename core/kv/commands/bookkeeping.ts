@@ -4,7 +4,7 @@
  * these functions for committed entries.
  */
 import type { Command, Write, Applied } from './command.js';
-import { type State, getMemoryUsage } from '../state.js';
+import { type State, countFillingLeases, getMemoryUsage } from '../state.js';
 import { noSpace, storeIdChanged } from '../refusal.js';
 import { deriveId, revisionAfterRestore, withEpoch } from '../epoch.js';
 import type { Steps } from '../work.js';
@@ -24,7 +24,8 @@ export function applyBookkeeping(
   const { keyspace, sessions, auth, epochs, rules } = state;
   switch (command.kind) {
     case 'open-session': {
-      if (!sessions.mayOpen(getMemoryUsage(state))) return noSpace(state.quota);
+      if (!sessions.mayOpen(getMemoryUsage(state)))
+        return noSpace(state.quota, countFillingLeases(state));
       const session = sessions.open(
         index,
         command.session ?? deriveId(epochs, index),
@@ -43,6 +44,9 @@ export function applyBookkeeping(
       }
       return DONE;
     }
+    case 'lease-clock':
+      state.leases.advanceClock(command.ms);
+      return DONE;
     case 'login':
       return auth.logIn(command, index) ?? { kind: 'logged-in', revision: keyspace.revision };
     case 'expire-login':

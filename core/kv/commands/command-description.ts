@@ -21,6 +21,8 @@ export function describeCommand(command: Command): string {
       return 'expire an idle session';
     case 'expire-lease':
       return `expire lease ${command.lease}`;
+    case 'lease-clock':
+      return `the clock of expiring keys shows ${Math.floor(command.ms / 1_000)} s`;
     case 'login':
       return `log in ${command.user}`;
     case 'expire-login':

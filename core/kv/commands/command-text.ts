@@ -51,6 +51,7 @@ export const BOOKKEEPING_CODECS = {
     granted: requiredCount('granted'),
     timeMs: TIME,
   }),
+  'lease-clock': defineCodec('lease-clock', { ms: requiredCount('ms') }),
   login: defineCodec('login', {
     user: requiredString('user'),
     digest: requiredString('digest'),

@@ -36,6 +36,8 @@ export type Command =
       readonly granted: number;
       readonly timeMs?: number | undefined;
     }
+  /** The time that leaders have seen pass, for the keys with a time to live (`../lease-table.ts`). */
+  | { readonly kind: 'lease-clock'; readonly ms: number }
   | LogIn
   /** Ends the login that began with the entry whose index is `login`. */
   | { readonly kind: 'expire-login'; readonly login: number }

@@ -4,10 +4,11 @@
  */
 import type { Compare as CompareRequest } from '#proto/generated/messages.js';
 import { describeKeys, describeValue } from '../text/descriptions.js';
+import { compareValues } from '../execution.js';
 import { checkKey } from './limits.js';
 import * as text from '../text/json-fields.js';
 import { refused } from '../refusal.js';
-import { TARGET_FIELDS, type Compare, type Refused } from '../types.js';
+import { TARGET_FIELDS, type Compare, type Pair, type Refused } from '../types.js';
 import { parseRangeEnd } from '../data/key-range.js';
 
 /** The position in each list is the number in etcd's enum. */
@@ -28,6 +29,15 @@ export function parseCompare(request: CompareRequest): Compare | Refused {
   return target === 'value'
     ? { key, end, result, target, value: request.value ?? '' }
     : { key, end, result, target, number: request[TARGET_FIELDS[target]] ?? 0 };
+}
+
+/** Evaluates the compare of a single key without a store. `pair` is undefined if the key does not exist. An invalid compare fails. */
+export function holdsFor(request: CompareRequest, pair: Pair | undefined): boolean {
+  const compare = parseCompare(request);
+  if ('code' in compare) return false;
+  if (compare.target === 'value')
+    return pair !== undefined && compareValues(pair.value, compare.value, compare.result);
+  return compareValues(pair?.[TARGET_FIELDS[compare.target]] ?? 0, compare.number, compare.result);
 }
 
 type ValueCompare = Extract<Compare, { target: 'value' }>;

@@ -2,11 +2,12 @@
  * The write behind etcd's `LeaseGrant` call. It creates a lease: a time to live that puts can attach keys to. Those
  * keys are deleted when the lease ends. `definition.ts` explains the parts of an operation.
  */
+import { isOwnLease } from '../../api/reserved.js';
 import { deriveId } from '../epoch.js';
 import * as text from '../text/json-fields.js';
 import * as refusal from '../refusal.js';
 import { checkHeapQuota } from '../state.js';
-import type { LeaseId } from '../types.js';
+import type { LeaseId, Refused } from '../types.js';
 import type { WriteDefinition } from './definition.js';
 
 export interface Grant {
@@ -24,13 +25,22 @@ export interface GrantResult extends Grant {
 /** The longest time to live, in seconds. etcd has the same limit. */
 const TTL_MAX = 9_000_000_000;
 
+export function checkTtl(ttl: number): Refused | null {
+  if (ttl <= TTL_MAX) return null;
+  const message = `the time to live is ${ttl} s; give at most ${TTL_MAX} s.`;
+  return refusal.refused('lease-ttl-too-large', message);
+}
+
 export const grant: WriteDefinition<Grant, GrantResult, 'LeaseGrant'> = {
   kind: 'grant',
   parse: {
     LeaseGrant({ ID: lease, TTL }, { leaseTtlMin = 1 }) {
-      if (TTL <= TTL_MAX) return { kind: 'grant', lease, ttl: Math.max(leaseTtlMin, TTL) };
-      const message = `the lease has a time to live of ${TTL} s; give it at most ${TTL_MAX} s.`;
-      return refusal.refused('lease-ttl-too-large', message);
+      if (isOwnLease(lease))
+        return refusal.refused(
+          'invalid',
+          `the id ${lease} is reserved for a key's time to live; choose another one.`,
+        );
+      return checkTtl(TTL) ?? { kind: 'grant', lease, ttl: Math.max(leaseTtlMin, TTL) };
     },
   },
 

@@ -3,8 +3,9 @@
  * deadlines are only in the memory of the leader. As in etcd, a missing lease is not an error. If `answer` returns
  * null, the node retries the query a moment later. `definition.ts` explains the other parts of a query.
  */
+import { isOwnLease } from '../../api/reserved.js';
 import { RENEWED_LEASES_MAX } from '../../api/sizes.js';
-import { mayNotSeeLease, refused } from '../refusal.js';
+import { leaseOfKey, mayNotSeeLease, refused } from '../refusal.js';
 import type { ByteString, LeaseId, LeaseView, Refused } from '../types.js';
 import type { QueryContext, QueryDefinition } from './definition.js';
 import type { State } from '../state.js';
@@ -21,7 +22,10 @@ export const keepAlive: QueryDefinition<
   'LeaseKeepAlive'
 > = {
   kind: 'keep-alive',
-  parse: { LeaseKeepAlive: ({ ID }) => ({ kind: 'keep-alive', lease: ID }) },
+  parse: {
+    LeaseKeepAlive: ({ ID }) =>
+      isOwnLease(ID) ? leaseOfKey(ID) : { kind: 'keep-alive', lease: ID },
+  },
   authorize: ({ lease }, rights) => rights.writeLease(lease),
   subject: ({ lease }) => `lease ${lease}`,
   answer({ lease: ID }, context) {
@@ -37,10 +41,13 @@ export const renewLeases: QueryDefinition<
 > = {
   kind: 'renew-leases',
   parse: {
-    RenewLeases: ({ leases }) =>
-      leases.length > RENEWED_LEASES_MAX
-        ? refused('invalid', `one request may renew ${RENEWED_LEASES_MAX} leases; split it.`)
-        : { kind: 'renew-leases', leases: leases.map(({ ID }) => ID) },
+    RenewLeases(request) {
+      if (request.leases.length > RENEWED_LEASES_MAX)
+        return refused('invalid', `one request may renew ${RENEWED_LEASES_MAX} leases; split it.`);
+      const leases = request.leases.map(({ ID }) => ID);
+      const own = leases.find(isOwnLease);
+      return own === undefined ? { kind: 'renew-leases', leases } : leaseOfKey(own);
+    },
   },
   authorize({ leases }, rights) {
     let refusal: Refused | null = null;
@@ -88,7 +95,7 @@ export const timeToLive: QueryDefinition<
       const message = `lease ${ID} has too many keys for one response; ask for them with ListLeaseKeys.`;
       return refused('response-too-large', message);
     }
-    const TTL = Math.floor(deadlines.leftMs(lease) / 1_000);
+    const TTL = Math.floor(deadlines.leftMs(state.leases.describe(lease)) / 1_000);
     return { header, ID, TTL, grantedTTL: lease.ttl, keys };
   },
 };

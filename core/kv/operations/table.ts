@@ -16,6 +16,7 @@ import { compact } from './compact.js';
 import { deleteRange } from './delete.js';
 import { grant } from './grant.js';
 import { keepAlive, listLeaseKeys, listLeases, renewLeases, timeToLive } from './lease-queries.js';
+import { modify } from './modify.js';
 import { login, newPassword } from './passwords.js';
 import { put } from './put.js';
 import { range } from './range.js';
@@ -28,6 +29,7 @@ import { watch } from './watch.js';
 /** These operations can be entries of the log. */
 export const WRITES = [
   put,
+  modify,
   txn,
   deleteRange,
   range,

@@ -3,6 +3,7 @@
  * (`state-lines.ts`), but only the current keys, the leases and the users. This file writes a backup's first line, the
  * head. This file also checks a backup, and converts the backup into the first state of a new cluster.
  */
+import { isOwnLease } from '../../api/reserved.js';
 import { Auth } from '../auth/auth.js';
 import { authLineCount, authLines, AuthReader, type AuthLine } from './auth-lines.js';
 import { SnapshotMalformed } from './snapshot-restorer.js';
@@ -150,6 +151,9 @@ export class BackupCheck {
     }
     let keys = this.#keyCount;
     for (const [lease, count] of this.#keyCountByLease) if (!this.#leases.has(lease)) keys -= count;
+    // The key of such a lease was written after the backup's revision, or deleted before it.
+    for (const lease of this.#leases.keys())
+      if (isOwnLease(lease) && !this.#keyCountByLease.has(lease)) this.#leases.delete(lease);
     const tables = { leases: this.#leases, auth: this.#auth.auth };
     const line = restoredHead(revision, keys, tables);
     const memory = this.#memoryOfKeys + tables.leases.size * MEMORY_OF_LEASE + tables.auth.memory;

@@ -49,6 +49,7 @@ export interface StateHead {
   readonly sessions: number;
   readonly members: number;
   readonly leases: number;
+  readonly leaseClockMs?: number | undefined;
   /** The number of lines about users and roles. */
   readonly auth: number;
   readonly alarms: readonly Alarm[];
@@ -81,6 +82,7 @@ const HEAD_CODEC = fields.record<StateHead>({
   sessions: fields.requiredCount('sessions'),
   members: fields.requiredCount('members'),
   leases: fields.count('leases'),
+  leaseClockMs: fields.optional('leaseClockMs', fields.count),
   auth: fields.count('auth'),
   highestMember: fields.count('highestMember'),
   epochs: { write: encodeEpochs, read: decodeEpochs },
@@ -128,7 +130,7 @@ function encodePair(pair: Pair): string {
 /**
  * A stored answer is a list: the sequence number, the checksum of the request, and then a revision ([12,7,40]), a
  * refusal ([13,7,"duplicate-key"]), or a revision with delete counts and compare results ([14,7,41,[3],[true]]).
- * After the revision, a grant has the id and the time to live of its lease ([15,7,41,99,60]), and an alarm one number.
+ * After the revision, a grant has the id and the time to live of its lease ([15,7,41,99,60]), and an alarm or a `modify` one number.
  */
 export function encodeSession(session: Session): string {
   const answers = [...session.answers].sort(([a], [b]) => a - b).map(encodeAnswer);
@@ -149,8 +151,9 @@ function encodeAnswer([sequence, { sum, answer }]: readonly [number, StoredAnswe
   return `[${sequence},${sum},${revision},[${counts.join(',')}],[${branches.join(',')}]]`;
 }
 
-export function encodeLease({ lease, ttl, granted }: LeaseView): string {
-  return `{"lease":${encodeInt64(lease)},"ttl":${ttl},"granted":${granted}}`;
+export function encodeLease({ lease, ttl, granted, passedMs }: LeaseView): string {
+  const passed = passedMs === undefined ? '' : `,"passedMs":${passedMs}`;
+  return `{"lease":${encodeInt64(lease)},"ttl":${ttl},"granted":${granted}${passed}}`;
 }
 
 export function encodeMemberLine(node: number, member: Member): string {
@@ -261,7 +264,9 @@ function decodeLease(json: JsonObject): LeaseView {
   };
   if (lease.lease === NO_LEASE || lease.ttl === 0)
     throw new Malformed('has a lease with id or "ttl" 0');
-  return lease;
+  return json['passedMs'] === undefined
+    ? lease
+    : { ...lease, passedMs: readCount(json, 'passedMs') };
 }
 
 function decodeStoredAnswer(value: unknown): readonly [number, StoredAnswer] {

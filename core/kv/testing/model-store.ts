@@ -120,6 +120,7 @@ export class ModelStore {
       case 'login':
         throw new Refusal('auth-disabled');
       case 'expire-login':
+      case 'lease-clock':
         return { kind: 'done' };
       case 'write':
         return this.#write(command);

@@ -168,6 +168,11 @@ export const requiredCount = (name: string): FieldCodec<number> => ({
   read: (json) => readCount(json, name),
 });
 
+export const requiredInteger = (name: string): FieldCodec<number> => ({
+  ...integer(name),
+  write: (value) => `"${name}":${value}`,
+});
+
 export const requiredInt64 = (name: string): FieldCodec<Int64> => ({
   write: (value) => `"${name}":${encodeInt64(value)}`,
   read: (json) => asInt64(json[name], name),

@@ -32,9 +32,9 @@ log/            the Raft log. The name of a file is the index of its first entry
   {"log":         the first line of a file
   {"note":        how far this node had synced its log, and which entries it knew to be committed
   {"index":       an entry. The field after "term" says what kind it is:
-                    keys       "put": "delete": "txn": "range": "compact":
+                    keys       "put": "modify": "delete": "txn": "range": "compact":
                     leaders    "no-op": "begin-epoch":   a new leader commits these, and says who it is
-                    leases     "grant": "revoke": "expire-lease":
+                    leases     "grant": "revoke": "expire-lease": "lease-clock":
                     sessions   "open-session": "close-session": "expire-session":   they make retries safe
                     users      "auth": "login": "expire-login":
                     cluster    "snapshot": "membership": "member": "change-member": "format": "alarm":

@@ -15,7 +15,7 @@ type Topic = Kind | 'late';
 
 const ROUTINE_OPERATIONS = /^(snapshot|member|begin-epoch|compact)$|session|login/;
 /** The text of a put or a delete, up to the end of its keys. */
-const KEYS = /^"(?:put|delete)":\{(?:,?"(?:key|end)(?:64)?":"(?:[^"\\]|\\.)*")+/;
+const KEYS = /^"(?:put|modify|delete)":\{(?:,?"(?:key|end)(?:64)?":"(?:[^"\\]|\\.)*")+/;
 const KEYS_CHARS_MAX = 4_096;
 /** A follower that acknowledges a committed entry later than this is catching up (catch-up-events.ts). */
 const ACKNOWLEDGEMENT_MS_MAX = 1_000;

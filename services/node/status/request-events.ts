@@ -75,8 +75,9 @@ export function nameOperation(
   showsKey: boolean,
 ): { operation: string; key: string } {
   const { kind } = operation;
-  if (kind !== 'put' && kind !== 'delete' && kind !== 'range') return { operation: kind, key: '' };
-  const { key, end } = kind === 'put' ? { key: operation.key, end: null } : operation;
+  if (kind !== 'put' && kind !== 'modify' && kind !== 'delete' && kind !== 'range')
+    return { operation: kind, key: '' };
+  const { key, end } = { end: null, ...operation };
   const name = (kind === 'range' ? 'get' : kind) + (end === null ? '' : '-range');
   return { operation: name, key: showsKey ? formatKey(key) : '' };
 }

@@ -66,6 +66,7 @@ export function buildState(view: StatusView): NodeState {
     revision: store.revision,
     origin: store.epochs.origin,
     dataBytes: store.memory,
+    fillingLeases: store.fillingLeases || undefined,
     historyBytes: store.sizes.historyBytes + store.sizes.compactedBytes,
     historyStartMs: store.compactedTimeMs ?? undefined,
     keys: store.keyCount,
@@ -220,6 +221,14 @@ function describeCommand(text: string): Omit<LogCell, 'index' | 'term' | 'kind'>
     const value = shorten(/"value":"((?:[^"\\]|\\.)*)/.exec(rest)?.[1] ?? '…', VALUE_CHARS_MAX);
     if (operation === 'put') return { operation, key, value, text: `put ${key} = ${value}` };
     if (operation === 'delete') return { operation, key, text: `delete ${key}` };
+    if (operation === 'modify') {
+      const [, add] = /,"add":(-?\d+)/.exec(rest) ?? [];
+      return {
+        operation,
+        key,
+        text: add === undefined ? `modify ${key}` : `increment ${key} by ${add}`,
+      };
+    }
     if (operation === 'txn') return { operation, key, text: `txn on ${key}` };
   }
   return { operation, text: shorten(`${operation} ${rest}`.trimStart(), TEXT_CHARS_MAX) };

@@ -23,6 +23,7 @@ const SLOW_REQUEST_MS = 1_000;
 /** The methods for data, with the names that the nodes use. Other reads, such as those of a status, appear only if they wait or fail. */
 const OPERATIONS: Partial<Record<MethodName, string>> = {
   Put: 'put',
+  Modify: 'modify',
   DeleteRange: 'delete',
   Range: 'get',
   HeldRange: 'get',
@@ -155,7 +156,10 @@ function describeRequest(request: Request, showsKey: boolean) {
 
 function decodeFields({ method: number, payload }: Request): Partial<RequestOf<'Range'>> {
   const method = methodWithNumber(number);
-  if (method === undefined || !['Put', 'Range', 'HeldRange', 'DeleteRange'].includes(method.name))
+  if (
+    method === undefined ||
+    !['Put', 'Modify', 'Range', 'HeldRange', 'DeleteRange'].includes(method.name)
+  )
     return {};
   try {
     return decode(method.request, payload, FIELDS_MAX) as ReturnType<typeof decodeFields>;

@@ -215,7 +215,27 @@ export class SampleLog {
         failure: [],
       },
       { kind: 'delete', key: `${prefix}gone`, end: null, prevKv: true },
+      {
+        kind: 'modify',
+        key: `${prefix}hits`,
+        value: null,
+        add: -7,
+        ttl: TTL_SECONDS,
+        lease: 0,
+        compares: [],
+      },
+      {
+        kind: 'modify',
+        key: `${prefix}hits`,
+        value: 'its comparison fails',
+        ttl: 0,
+        lease,
+        compares: [
+          { key: `${prefix}hits`, end: null, target: 'version', result: 'equal', number: 0 },
+        ],
+      },
     ];
     for (const operation of operations) this.#write(operation, session);
+    this.#add({ kind: 'lease-clock', ms: 1_000 * (part + 1) });
   }
 }

@@ -18,6 +18,7 @@ const REQUESTS: Partial<Record<MethodName, object>> = {
   DeleteRange: { key: 'k' },
   Watch: { createRequest: { key: 'k' } },
   Compact: { revision: 2 ** 40 },
+  Modify: { key: 'counter', add: 1 },
   CheckRights: { purpose: 'status' },
 };
 

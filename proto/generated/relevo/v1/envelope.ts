@@ -318,6 +318,8 @@ export interface NodeState {
   origin?: number | undefined;
   /** This leader limits the rate of writes, so a write that waits long is no sign of a failure. */
   isThrottling?: boolean | undefined;
+  /** The number of leases that clients have granted, if they take a quarter of the quota or more. */
+  fillingLeases?: number | undefined;
   /** The part of `data_bytes` that compactions can free. */
   historyBytes?: number | undefined;
   /** The time of the oldest readable revision, in milliseconds since 1970. Absent if it has none, or nothing is compacted. */
@@ -1230,6 +1232,7 @@ function createBaseNodeState(): NodeState {
     timeout: undefined,
     origin: undefined,
     isThrottling: undefined,
+    fillingLeases: undefined,
     historyBytes: undefined,
     historyStartMs: undefined,
     keys: undefined,
@@ -1322,6 +1325,9 @@ export const NodeState: MessageFns<NodeState> = {
     }
     if (message.isThrottling !== undefined) {
       writer.uint32(328).bool(message.isThrottling);
+    }
+    if (message.fillingLeases !== undefined) {
+      writer.uint32(432).uint64(message.fillingLeases);
     }
     if (message.historyBytes !== undefined) {
       writer.uint32(400).uint64(message.historyBytes);
@@ -1573,6 +1579,14 @@ export const NodeState: MessageFns<NodeState> = {
             }
 
             message.isThrottling = reader.bool();
+            continue;
+          }
+          case 54: {
+            if (tag !== 432) {
+              break;
+            }
+
+            message.fillingLeases = longToNumber(reader.uint64());
             continue;
           }
           case 50: {

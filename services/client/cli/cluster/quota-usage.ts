@@ -1,4 +1,5 @@
 /** Describes how much of its data quota the cluster uses, for `relevo cluster` and `relevo doctor`. */
+import { describeManyLeases } from '#core/kv/index.js';
 import type { NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 
@@ -23,12 +24,13 @@ export function describeQuotaUsage({ nodes }: ClusterView): QuotaUsage | null {
     .flatMap(({ state }) => (state !== undefined && state.dataLimitBytes > 0 ? [state] : []))
     .sort((a, b) => usedRatio(b) - usedRatio(a));
   if (fullest === undefined) return null;
-  const { dataBytes, dataLimitBytes } = fullest;
+  const { dataBytes, dataLimitBytes, fillingLeases } = fullest;
+  const remedy = fillingLeases === undefined ? REMEDY : describeManyLeases(fillingLeases);
   const ratio = usedRatio(fullest);
   const text = `${formatMib(dataBytes)} of ${formatMib(dataLimitBytes)} MiB (${Math.floor(ratio * 100)} %)`;
   if (ratio < WARNING_RATIO) return { state: 'enough', text, remedy: '' };
-  if (ratio < 1) return { state: 'low', text, remedy: REMEDY };
-  return { state: 'refused', text: `${text}; writes that add data are refused`, remedy: REMEDY };
+  if (ratio < 1) return { state: 'low', text, remedy };
+  return { state: 'refused', text: `${text}; writes that add data are refused`, remedy };
 }
 
 const usedRatio = (state: NodeState): number => state.dataBytes / state.dataLimitBytes;

@@ -11,6 +11,7 @@ import { apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
 import { nullIf, type ApiClient } from './api-client.js';
 import type { ClusterMethods } from './cluster-methods.js';
+import { Modifications } from './modifications.js';
 
 /** These two constants limit the memory of `#users`. A caller that is not in `#users` is identified by its token. */
 const LOGINS_KEPT = 10_000;
@@ -30,12 +31,14 @@ export const isStaleRead = ({ kind, method, minRevision }: Request): boolean =>
 export class LibraryMethods {
   readonly #api: ApiClient;
   readonly #cluster: ClusterMethods;
+  readonly #modifications: Modifications;
   /** The users of the newest logins, by the hash of the token. etcd does not tell which user a token belongs to. */
   readonly #users = new Map<string, string>();
 
   constructor(api: ApiClient, cluster: ClusterMethods) {
     this.#cluster = cluster;
     this.#api = api;
+    this.#modifications = new Modifications(api);
   }
 
   /** Returns a text that is equal for two callers only if they are the same user. The text grants no rights at etcd. */
@@ -53,6 +56,8 @@ export class LibraryMethods {
     }
     const { name } = method;
     if (name === 'Authenticate') return this.#logIn(payload, call);
+    if (name === 'Modify')
+      return encode(method.response, await this.#modifications.answer(payload, call));
     if (name === 'ChangeMember') {
       const change = decode(METHODS[name].request, payload);
       return encode(method.response, await this.#cluster.changeMember(change, call));

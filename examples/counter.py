@@ -6,9 +6,9 @@ import sys
 import time
 
 import grpc
-from etcd.rpc_pb2 import PutRequest, RangeRequest
+from etcd.rpc_pb2 import RangeRequest
 from etcd.rpc_pb2_grpc import KVStub
-from relevo.v1.extensions_pb2 import OpenSessionRequest
+from relevo.v1.extensions_pb2 import ModifyRequest, OpenSessionRequest
 from relevo.v1.extensions_pb2_grpc import ExtensionsStub
 
 proxies = collections.deque(grpc.insecure_channel(proxy) for proxy in sys.argv[1:])
@@ -29,6 +29,6 @@ def call(stub, method, request, metadata=()):
 
 session = call(ExtensionsStub, "OpenSession", OpenSessionRequest()).session
 for number in range(1, 501):
-    put = PutRequest(key=b"counter", value=str(number).encode())
-    call(KVStub, "Put", put, [("relevo-request-id", f"{session}:{number}")])
-print(call(KVStub, "Range", RangeRequest(key=b"counter")).kvs[0].version)
+    increment = ModifyRequest(key=b"counter", add=1)
+    call(ExtensionsStub, "Modify", increment, [("relevo-request-id", f"{session}:{number}")])
+print(call(KVStub, "Range", RangeRequest(key=b"counter")).kvs[0].value.decode())

@@ -249,10 +249,8 @@ function formatRetryAdvice(
       'cannot be repeated safely.\nRead the key first, and write again only if the write is missing.\n'
     );
   }
-  // `set --ttl` and `auth enable` consist of several writes, so they take no request id.
-  const hasSeveralWrites = words.some(
-    (word, at) => /^--ttl\b/.test(word) || (word === 'enable' && words[at - 1] === 'auth'),
-  );
+  // `auth enable` consists of several writes, so it takes no request id.
+  const hasSeveralWrites = words.some((word, at) => word === 'enable' && words[at - 1] === 'auth');
   if (hasSeveralWrites) {
     return 'It is unknown whether the write was carried out. Check that before you repeat it.\n';
   }

@@ -2,6 +2,7 @@
  * The I/O around the pure state machine `ClientSession`. `Calls` gives the state machine a clock, a timer and a
  * connection (`Link`), and turns the results into promises.
  */
+import { setMaxListeners } from 'node:events';
 // The global `performance` is a getter, which costs time at each call.
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
@@ -149,7 +150,7 @@ export class Calls {
   #timerAt = Infinity;
   /** Without a login, requests are anonymous unless their settings name a caller. */
   login: UserLogin | null = null;
-  #isClosed = false;
+  readonly #closed = new AbortController();
   /** Whether `close` has begun, and only `RELEASE_METHODS` may still be called. */
   #isReleasing = false;
   #closeListeners: (() => void)[] = [];
@@ -163,6 +164,8 @@ export class Calls {
   constructor(endpoints: readonly string[], transport: Transport, timeoutMs: number) {
     this.#endpoints = endpoints;
     this.#transport = transport;
+    // Each waiting update and each lease that is kept alive listens.
+    setMaxListeners(0, this.closed);
     const seed = Math.floor(Math.random() * 2 ** 32);
     const config = {
       ...SESSION_DEFAULTS,
@@ -187,6 +190,11 @@ export class Calls {
       settle: (callId, settlement) => this.#settle(callId, settlement),
       closed: () => this.#handleClosed(),
     });
+  }
+
+  /** It is aborted when the connection is closed for good. Timers must end then. */
+  get closed(): AbortSignal {
+    return this.#closed.signal;
   }
 
   get peer(): Peer | null {
@@ -335,12 +343,16 @@ export class Calls {
   };
 
   /**
-   * Waits for the pending calls, then for `releaseLocks`, and ends the session and the connection. Aborts after `timeoutMs`.
-   * `releaseLocks` may only revoke leases, and must not reject. If it is given, leases can be kept alive until it has
-   * ended.
+   * Ends the watches. Waits for `work`, during which calls are still allowed, then for the pending calls, and then for `releaseLocks`.
+   * After that it ends the session and the connection. Aborts after `timeoutMs`. `releaseLocks` may only revoke leases. If it is given,
+   * leases can be kept alive until it has ended. Neither may reject.
    */
-  close(timeoutMs: number, releaseLocks: (() => Promise<unknown>) | null = null): Promise<void> {
-    if (this.#isClosed) return Promise.resolve();
+  close(
+    timeoutMs: number,
+    releaseLocks: (() => Promise<unknown>) | null = null,
+    work: Promise<unknown> | null = null,
+  ): Promise<void> {
+    if (this.closed.aborted) return Promise.resolve();
     return new Promise((resolve) => {
       const timer = setTimeout(() => this.abort(), timeoutMs);
       this.#closeListeners.push(() => {
@@ -349,14 +361,16 @@ export class Calls {
       });
       if (this.#closeListeners.length > 1) return;
       const close = (): void => this.#handle({ type: 'close' });
-      this.#isReleasing = releaseLocks !== null;
+      this.#handle({ type: 'end-watches' });
       if (releaseLocks === null) close();
-      else void this.#drain().then(releaseLocks).then(close);
+      else void this.#drain(work).then(releaseLocks).then(close);
     });
   }
 
-  /** Waits for the calls that are pending now, except for streams, which may never end. */
-  async #drain(): Promise<void> {
+  /** Waits for `work`, and for the calls that are pending then, except for streams, which may never end. */
+  async #drain(work: Promise<unknown> | null): Promise<void> {
+    if (work !== null) await work;
+    this.#isReleasing = true;
     const pending = new Set(this.#waiters.values().filter(({ inbox }) => inbox === null));
     if (pending.size === 0) return;
     await new Promise<void>((resolve) => {
@@ -368,7 +382,7 @@ export class Calls {
 
   /** Whether the client closes, or has closed. */
   get isClosing(): boolean {
-    return this.#isClosed || this.#closeListeners.length > 0;
+    return this.closed.aborted || this.#closeListeners.length > 0;
   }
 
   /** Fails all pending calls, and closes the connection at once. */
@@ -491,7 +505,7 @@ export class Calls {
   }
 
   readonly #tick = (): void => {
-    if (this.#isClosed) return;
+    if (this.closed.aborted) return;
     this.#timerAt = Infinity;
     this.#handle({ type: 'tick' });
   };
@@ -537,7 +551,7 @@ export class Calls {
   }
 
   #handleClosed(): void {
-    this.#isClosed = true;
+    this.#closed.abort();
     clearTimeout(this.#timer);
     // `#armTimer` sets a timer only for a time before `#timerAt`, so from now on it sets no timer.
     this.#timerAt = -Infinity;

@@ -9,7 +9,7 @@ import { escapeControl } from '#core/text/safe-text.js';
 export type FailureOutcome = 'not-done' | 'refused' | 'unknown';
 
 /** The codes of the server, and those of the library itself. */
-export type RelevoErrorCode = ErrorCode | 'closed' | 'not-owner' | 'plaintext' | 'wrong-value';
+export type RelevoErrorCode = ErrorCode | 'closed' | 'conflict' | 'not-owner' | 'plaintext';
 
 export class RelevoError extends Error {
   override readonly name = 'RelevoError';

@@ -2,7 +2,7 @@
  * Lets `isOwner` guard a transaction in any namespace. The key of that compare is relative to the lock's namespace. In
  * another namespace, the compare would name another key, and never hold.
  */
-import type { Compare } from './types.js';
+import type { Compare, Data } from './types.js';
 
 /** The prefix of each namespace, including the prefixes of its parents. */
 export const fullPrefixes = new WeakMap<object, Uint8Array>();
@@ -11,6 +11,6 @@ export const fullPrefixes = new WeakMap<object, Uint8Array>();
 export const fullKeys = new WeakMap<Compare, Uint8Array>();
 
 /** Converts a key of a client or a namespace to the key in the store. */
-export function toFullKey(keyspace: object, key: Uint8Array): Uint8Array {
-  return Buffer.concat([fullPrefixes.get(keyspace) ?? new Uint8Array(), key]);
+export function toFullKey(keyspace: object, key: Data): Uint8Array {
+  return Buffer.concat([fullPrefixes.get(keyspace) ?? new Uint8Array(), Buffer.from(key)]);
 }

@@ -5,7 +5,8 @@
 import { isUtf8 } from 'node:buffer';
 import { checkArguments } from './argument-checks.js';
 import { Election } from './election.js';
-import { RelevoError } from './error.js';
+import { hasCode, RelevoError } from './error.js';
+import { toFullKey } from './full-keys.js';
 import type { Leases } from './leases.js';
 import {
   tryAcquire,
@@ -18,9 +19,11 @@ import {
 import { describeKey } from './results.js';
 import { KEYSPACE_SIGNATURES } from './signatures.js';
 import type {
-  CasOptions,
+  CallOptions,
   Data,
+  GuardedOptions,
   Keys,
+  ModifyOptions,
   Pair,
   PutOptions,
   PutResult,
@@ -28,7 +31,7 @@ import type {
   UpdateOptions,
   Value,
 } from './types.js';
-import { casTxn, type Updates } from './updates.js';
+import { toCompare, type Updates } from './updates.js';
 
 export abstract class Keyspace {
   static {
@@ -45,21 +48,22 @@ export abstract class Keyspace {
    * exist.
    */
   async cas(
-    this: Keys,
     key: Data,
     expected: Value | Pair | null | undefined,
     value: Value,
-    options: CasOptions = {},
+    options: ModifyOptions = {},
   ): Promise<boolean> {
-    const { lease, ...writeOptions } = options;
-    return (await this.txn(casTxn(key, expected ?? null, value, lease), writeOptions)).succeeded;
+    const fullKey = toFullKey(this, key);
+    const change = { value, expected: toCompare(fullKey, expected ?? null) };
+    return (await this.updates.modify(fullKey, change, options)).succeeded;
   }
 
   /**
    * Replaces a text atomically, and resolves with the result of `change`. `change` gets undefined if the key does not
    * exist, and returns undefined to write nothing. `change` runs again if another client has changed the key meanwhile,
    * so it should have no side effects. An error, also one with the outcome `unknown`, ends the call without a retry.
-   * Rejects with the code `wrong-value` if the value is not UTF-8, or if `change` returns NaN.
+   * Rejects with the code `wrong-value` if the value is not UTF-8, or if `change` returns NaN. After 20 conflicts, with growing
+   * pauses, it rejects with `conflict`, and has written nothing.
    *
    * The updates of one client take turns for each key. So `change` should be quick, and must not update the same key.
    */
@@ -71,31 +75,51 @@ export abstract class Keyspace {
   ): Promise<Result> {
     const compute = (pair: Pair | null): Result | Promise<Result> => {
       if (pair === null || isUtf8(pair.value)) return change(pair?.text);
-      throw wrongValueError(pair, 'is not UTF-8 text; change it with get and cas');
+      const text = `the value of ${describeKey(pair.key)} is not UTF-8 text; change it with get and cas`;
+      throw new RelevoError('wrong-value', 'refused', text);
     };
     return this.updates.run(this, key, compute, options);
   }
 
   /**
-   * Adds the whole number `by` to a counter, as an `update`, and resolves with the sum. A key that does not exist counts
+   * Adds the whole number `by` to a counter, in one request, and resolves with the sum. A key that does not exist counts
    * as 0. Rejects with the code `wrong-value` if the value or the sum is not a whole number between -2^53 and 2^53.
    */
-  increment(
+  async increment(key: Data, by = 1, options: ModifyOptions = {}): Promise<number> {
+    return (await this.updates.modify(toFullKey(this, key), { add: by }, options)).sum;
+  }
+
+  /**
+   * Lets the key expire `ttl` seconds from now, and keeps its value. Watches see a put. Resolves with false, and creates nothing, if the
+   * key does not exist.
+   */
+  async expire(key: Data, ttl: number, options: GuardedOptions = {}): Promise<boolean> {
+    try {
+      await this.updates.modify(toFullKey(this, key), {}, { ...options, ttl });
+      return true;
+    } catch (error) {
+      if (hasCode(error, 'key-not-found')) return false;
+      throw error;
+    }
+  }
+
+  /** Resolves with the whole seconds that the key has left: Infinity if it does not expire, and null if it does not exist. */
+  async timeToLive(
     this: Keys & Keyspace,
     key: Data,
-    by = 1,
-    options: UpdateOptions = {},
-  ): Promise<number> {
-    const compute = (pair: Pair | null): number => {
-      if (pair === null) return by;
-      const count = /^-?\d+$/.test(pair.text) ? Number(pair.text) : NaN;
-      if (Number.isSafeInteger(count) && Number.isSafeInteger(count + by)) return count + by;
-      throw wrongValueError(
-        pair,
-        `is not a whole number that stays below 2^53 if ${by} is added; change it with update`,
-      );
-    };
-    return this.updates.run(this, key, compute, options);
+    options: CallOptions = {},
+  ): Promise<number | null> {
+    const copy = Buffer.from(key);
+    // If the lease has ended between the two reads, the key was deleted or written again.
+    for (let ended: Pair['lease'] = 0; ;) {
+      const pair = await this.get(copy, options);
+      if (pair === null) return null;
+      if (pair.lease === 0) return Infinity;
+      if (pair.lease === ended) return 0;
+      const status = await this.lease.timeToLive(pair.lease, options);
+      if (status !== null) return status.ttl;
+      ended = pair.lease;
+    }
   }
 
   /** Writes a value as JSON. Rejects with a `TypeError` if JSON can't express it. */
@@ -127,12 +151,13 @@ export abstract class Keyspace {
 
   /**
    * Resolves when this program holds the lock. Waiters, including etcd's clients, get the lock in order of arrival. The
-   * lock is not reentrant: a second call waits until the first caller releases the lock.
+   * lock is not reentrant: a second call waits until the first caller releases the lock. A waiter outlives an outage. Rejects with
+   * `key-in-use` if an ordinary key begins with `name/`, because that key would block the lock.
    */
   lock(this: Keys & Keyspace, name: string, options?: LockOptions): Promise<Ownership>;
   /**
-   * Waits for the lock, runs `work`, releases the lock, and settles like `work`. If the lock is lost meanwhile,
-   * `lock.signal` tells `work` to stop. If `work` resolves although the lock may have been lost, the call rejects with
+   * Waits for the lock, runs `work`, releases the lock, and settles like `work`. If the lock is lost meanwhile, or the client
+   * closes, `lock.signal` tells `work` to stop. If `work` resolves although the lock may have been lost, the call rejects with
    * the code `not-owner` and the outcome `unknown`.
    */
   lock<Result>(
@@ -147,19 +172,25 @@ export abstract class Keyspace {
     workOrOptions: LockOptions | ((lock: HeldLock) => unknown) = {},
     options: LockOptions = {},
   ): Promise<unknown> {
-    const candidacy = { keys: this, leases: this.lease, name, value: '' };
-    return typeof workOrOptions === 'function'
-      ? runAsOwner(candidacy, workOrOptions, options)
-      : acquire(candidacy, workOrOptions);
+    return takeLock(acquire, this, name, workOrOptions, options);
   }
 
   /** Like `lock`, but resolves with null instead of waiting if somebody else holds the lock. */
+  tryLock(this: Keys & Keyspace, name: string, options?: LockOptions): Promise<Ownership | null>;
+  /** Like `lock`, but resolves with null, and does not run `work`, if somebody else holds the lock. */
+  tryLock<Result>(
+    this: Keys & Keyspace,
+    name: string,
+    work: (lock: HeldLock) => Result | Promise<Result>,
+    options?: LockOptions,
+  ): Promise<Result | null>;
   tryLock(
     this: Keys & Keyspace,
     name: string,
+    workOrOptions: LockOptions | ((lock: HeldLock) => unknown) = {},
     options: LockOptions = {},
-  ): Promise<Ownership | null> {
-    return tryAcquire({ keys: this, leases: this.lease, name, value: '' }, options);
+  ): Promise<unknown> {
+    return takeLock(tryAcquire, this, name, workOrOptions, options);
   }
 
   /** Returns a handle for the election with this name. It sends no request. */
@@ -168,6 +199,15 @@ export abstract class Keyspace {
   }
 }
 
-/** The message leaves out the value, which may be a secret. */
-const wrongValueError = ({ key }: Pair, problem: string): RelevoError =>
-  new RelevoError('wrong-value', 'refused', `the value of ${describeKey(key)} ${problem}`);
+async function takeLock(
+  take: typeof tryAcquire,
+  keys: Keys & Keyspace,
+  name: string,
+  workOrOptions: LockOptions | ((lock: HeldLock) => unknown),
+  options: LockOptions,
+): Promise<unknown> {
+  const candidacy = { keys, leases: keys.lease, name, value: '' };
+  if (typeof workOrOptions !== 'function') return take(candidacy, workOrOptions);
+  const lock = await take(candidacy, options);
+  return lock && runAsOwner(candidacy, lock, workOrOptions);
+}

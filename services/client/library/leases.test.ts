@@ -74,11 +74,10 @@ test('a put attaches the key to a lease, and a ttl grants one for it', async () 
   const { lease } = await relevo.lease.grant(60);
   await relevo.put('a', '1', { lease });
   expect(await relevo.get('a')).toMatchObject({ lease });
-  const put = await relevo.put('b', '1', { ttl: 30 });
-  expect(await relevo.get('b')).toMatchObject({ lease: put.lease });
+  await relevo.put('b', '1', { ttl: 30 });
   expect(await relevo.lease.list()).toEqual([
     { lease, ttl: 60 },
-    { lease: put.lease, ttl: 30 },
+    { lease: (await relevo.get('b'))?.lease, ttl: 30 },
   ]);
   await expect(relevo.put('b', '1', { ttl: 30, lease })).rejects.toBeInstanceOf(TypeError);
   await expect(relevo.lease.grant(0.5)).rejects.toThrow(/whole number/);

@@ -1,5 +1,4 @@
 /** Implements `client.lease` on etcd's Lease API, including the loop that keeps a lease alive across failovers. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { LeaseDescription } from '#proto/generated/messages.js';
 import { callMethod, createReader } from './call-method.js';
 import { type Calls, TIMER_MS_MAX } from './calls.js';
@@ -105,7 +104,7 @@ export class LeaseCalls {
           return error;
       }
       // Even a timer of 0 ms waits for a turn of the event loop, which can take long in a busy program.
-      if (pauseMs > 0) await pause(pauseMs, signal);
+      if (pauseMs > 0) await pause(pauseMs, [signal, this.#calls.closed]);
     }
     return null;
   }
@@ -143,7 +142,16 @@ export class LeaseCalls {
   }
 }
 
-/** Sleeps for `ms`, or until the signal is aborted. The cap on `ms` is safe: an early keep-alive does no harm. */
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return sleep(Math.min(ms, TIMER_MS_MAX), undefined, { signal }).catch(() => undefined);
+/** Sleeps for `ms`, or until a signal is aborted. The cap on `ms` is safe: an early keep-alive does no harm. */
+export function pause(ms: number, signals: readonly AbortSignal[]): Promise<void> {
+  return new Promise((resolve) => {
+    const wake = (): void => {
+      clearTimeout(timer);
+      for (const signal of signals) signal.removeEventListener('abort', wake);
+      resolve();
+    };
+    const timer = setTimeout(wake, Math.min(ms, TIMER_MS_MAX));
+    for (const signal of signals) signal.addEventListener('abort', wake);
+    if (signals.some(({ aborted }) => aborted)) wake();
+  });
 }

@@ -7,7 +7,7 @@ import { fullKeys, fullPrefixes, toFullKey } from './full-keys.js';
 import { Keyspace } from './keyspace.js';
 import type { Leases } from './leases.js';
 import { toWireBytes, endOfPrefix, toKeyRange, toSelector } from './requests.js';
-import { toDeleteChange, toPutChange, withJsonLease, withKey } from './results.js';
+import { toDeleteChange, toPutChange, withKey } from './results.js';
 import { KEYS_SIGNATURES } from './signatures.js';
 import type {
   Change,
@@ -69,9 +69,7 @@ export class Namespace extends Keyspace implements Keys {
 
   async put(key: Data, value: Value, options?: PutOptions): Promise<PutResult> {
     const result = await this.#parent.put(this.#prefixKey(key), value, options);
-    return result.previous
-      ? withJsonLease({ ...result, previous: this.#stripPair(result.previous) })
-      : result;
+    return result.previous ? { ...result, previous: this.#stripPair(result.previous) } : result;
   }
 
   async get(key: Data, options?: ReadOptions): Promise<Pair | null> {

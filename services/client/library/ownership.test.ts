@@ -35,6 +35,11 @@ describe('a lock with a function', () => {
     expect([await candidates(), await relevo.lease.list()]).toEqual([0, []]);
   });
 
+  test('can be tried without waiting', async () => {
+    const inner = () => relevo.tryLock('job', () => 'ran');
+    expect([await relevo.tryLock('job', inner), await inner()]).toEqual([null, 'ran']);
+  });
+
   test('does not run it if the wait ends', async () => {
     let runs = 0;
     const call = relevo.lock('job', () => ++runs, { signal: AbortSignal.abort() });
@@ -121,12 +126,42 @@ describe('a lock', () => {
     ['its lease is revoked', ({ lease }) => relevo.lease.revoke(lease)],
     ['its key is deleted', ({ key }) => relevo.delete(key)],
     ['no keep-alive is answered for its time to live', () => (node.deaf = true)],
-    ['the client is closed', () => relevo.close()],
   ])('is lost when %s', async (_, end) => {
     const held = await relevo.lock('job', { ttl: 1 });
     expect(held.signal.aborted).toBe(false);
     await end(held);
     expect(await reasonOf(held)).toMatchObject({ code: 'not-owner' });
+  });
+
+  test('is won by a waiter whose lease has expired', async () => {
+    const first = await relevo.lock('job', { ttl: 600 });
+    const second = relevo.lock('job', () => 'won', { ttl: 3 });
+    await untilCandidates(2);
+    await relevo.lease.revoke((await relevo.lease.list()).at(-1)?.lease ?? 0);
+    await untilCandidates(2);
+    await first.release();
+    expect(await second).toBe('won');
+  });
+
+  test('is won after an outage that is longer than the timeout of a call', () =>
+    withSteppedClock(async () => {
+      const impatient = await Relevo.over(node, ['memory'], { timeoutMs: 200 });
+      await impatient.put('opens', 'the session');
+      node.mute = true;
+      const waiting = impatient.lock('job', () => 'won');
+      await expect(impatient.put('a', 1, { timeoutMs: 700 })).rejects.toMatchObject({
+        code: 'timeout',
+      });
+      node.mute = false;
+      expect(await waiting).toBe('won');
+      await impatient.close(0);
+    }));
+
+  test.each([undefined, 600])('names an ordinary key that blocks it; ttl: %s', async (ttl) => {
+    await relevo.put('job/name', 'Ada', { ttl });
+    await expect(relevo.lock('job')).rejects.toThrow('the key "job/name" blocks job');
+    await expect(relevo.tryLock('job')).rejects.toMatchObject({ code: 'key-in-use' });
+    expect(await candidates()).toBe(1);
   });
 
   test('guards a transaction', async () => {
@@ -198,7 +233,49 @@ describe('close()', () => {
     expect(await waiting).toMatchObject({ code: 'closed', outcome: 'not-done' });
     expect((await relevo.range({ all: true })).count).toBe(0);
     expect(await relevo.lease.list()).toEqual([{ lease, ttl: 600 }]);
+    expect(await reasonOf(held)).toMatchObject({ code: 'closed' });
     await expect(held.release()).resolves.toBeUndefined();
+  });
+
+  test('ends watches and waiters at once, but holds a lock until its function has ended', async () => {
+    const watch = closing.watch('a');
+    await watch.next();
+    let closed: Promise<void> | undefined;
+    const result = await closing.lock('job', async (lock) => {
+      const waiter = closing.lock('job').catch((error: unknown) => error);
+      await untilCandidates(2);
+      closed = closing.close(60_000);
+      expect(lock.signal.aborted).toBe(true);
+      expect([await waiter, await watch.next()]).toMatchObject([
+        { code: 'closed' },
+        { done: true },
+      ]);
+      await untilCandidates(1);
+      expect(await relevo.tryLock('job')).toBeNull();
+      return closing.update('a', () => 'saved', { lock });
+    });
+    await closed;
+    expect([result, await candidates()]).toEqual(['saved', 0]);
+  });
+
+  test('does not free the lock of a function that outlasts it', async () => {
+    const call = closing.lock('job', () => closing.close(10), { ttl: 600 });
+    await expect(call).rejects.toMatchObject({ code: 'not-owner', outcome: 'unknown' });
+    expect(await candidates()).toBe(1);
+  });
+
+  test('ends the timers of keep-alives and updates', async () => {
+    const kept = closing.lease.keepAlive((await closing.lease.grant(6_000)).lease);
+    const stuck = closing.update('a', () => new Promise<string>(() => undefined), {
+      timeoutMs: 6_000_000,
+    });
+    await closing.get('a');
+    const ends = [kept.ended, stuck.catch((error: unknown) => error), closing.close(10)];
+    expect(await Promise.all(ends)).toMatchObject([
+      { code: 'closed' },
+      { code: 'closed' },
+      undefined,
+    ]);
   });
 
   test('keeps a lock while a write is unanswered, and ends in spite of that', async () => {

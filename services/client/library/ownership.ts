@@ -5,9 +5,11 @@
  */
 import { inspect } from 'node:util';
 import { KEY_IN_USE } from '#core/api/errors.js';
+import { isOwnLease } from '#core/api/reserved.js';
 import { asNotDone, hasCode, RelevoError } from './error.js';
 import { fullKeys, toFullKey } from './full-keys.js';
-import type { Leases } from './leases.js';
+import { pause, type Leases } from './leases.js';
+import { describeKey } from './results.js';
 import type { CallOptions, Compare, Data, KeptAlive, Keys, KeySelector, LeaseId } from './types.js';
 
 export interface LockOptions {
@@ -35,8 +37,8 @@ export interface Ownership extends AsyncDisposable {
    */
   readonly isOwner: Compare;
   /**
-   * This signal is aborted with a `RelevoError` when the ownership ends or may have ended. A paused process learns that
-   * too late, so guard critical writes with `isOwner` or `revision`.
+   * This signal is aborted with a `RelevoError` when the client closes, or when the ownership ends or may have ended. A paused
+   * process learns that too late, so guard critical writes with `isOwner` or `revision`.
    */
   readonly signal: AbortSignal;
   /**
@@ -60,36 +62,52 @@ export interface Candidacy {
 const DEFAULT_TTL_SECONDS = 10;
 /** A candidate that gives up waits this long for its lease to be revoked. After that, the lease is left to expire. */
 const WITHDRAW_TIMEOUT_MS = 1_000;
+/** The pause before a waiter enters again. */
+const RETRY_MS = 200;
 
-/** The candidates of each client that wait for a lock or hold one. A client and its namespaces share one `Leases`. */
-const activeCandidates = new WeakMap<Leases, Set<Candidate>>();
-const closedClients = new WeakSet<Leases>();
+/** What `close` must end or wait for. */
+class ClientLocks {
+  isClosed = false;
+  readonly waits = new Set<WaitLimits>();
+  readonly functions = new Set<Promise<unknown>>();
+  readonly candidates = new Set<Candidate>();
+}
+
+/** A client and its namespaces share one `Leases`. */
+const clients = new WeakMap<Leases, ClientLocks>();
+
+function locksOf(leases: Leases): ClientLocks {
+  const locks = clients.get(leases) ?? new ClientLocks();
+  clients.set(leases, locks);
+  return locks;
+}
 
 /**
- * Ends all candidacies of a client that closes. Returns a function that revokes their leases.
- * Call that function after the writes in flight have ended, so that they still happen under their locks. Until then,
- * the leases are renewed.
+ * Ends the waits of a client that closes, and signals its owners. Returns the `functions` that still run under a lock, and `release`,
+ * which revokes the leases. Call that after the functions and the writes in flight have ended. Until then, the leases are renewed.
  */
-export function endCandidacies(leases: Leases): () => Promise<unknown> {
-  closedClients.add(leases);
-  const candidates = [...(activeCandidates.get(leases) ?? [])];
-  const revocations = candidates.map((candidate) => Candidate.handleClose(candidate));
-  return () => Promise.allSettled(revocations.map((revoke) => revoke()));
+export function endCandidacies(leases: Leases) {
+  const locks = locksOf(leases);
+  locks.isClosed = true;
+  for (const wait of locks.waits) wait.end();
+  const revocations = [...locks.candidates].map((candidate) => Candidate.handleClose(candidate));
+  return {
+    functions: [...locks.functions],
+    release: () => Promise.allSettled(revocations.map((revoke) => revoke())),
+  };
 }
 
 /** Whether the client of these leases closes, or has closed. */
-export const isClientClosed = (leases: Leases): boolean => closedClients.has(leases);
+export const isClientClosed = (leases: Leases): boolean => locksOf(leases).isClosed;
 
 function throwIfClosed({ leases, name }: Candidacy): void {
-  if (!closedClients.has(leases)) return;
+  if (!isClientClosed(leases)) return;
   throw new RelevoError('closed', 'not-done', `the client was closed before it won ${name}`);
 }
 
 /** Enters as a candidate, and resolves when all older candidates are gone. */
 export async function acquire(candidacy: Candidacy, options: LockOptions): Promise<Candidate> {
-  const candidate = await Candidate.enter(candidacy, options);
-  await candidate.waitForTurn(/* shouldWait */ true);
-  return candidate;
+  return (await compete(candidacy, options, /* shouldWait */ true)).candidate;
 }
 
 /** Like `acquire`, but withdraws and resolves with null if there is an older candidate. */
@@ -97,27 +115,68 @@ export async function tryAcquire(
   candidacy: Candidacy,
   options: LockOptions,
 ): Promise<Candidate | null> {
-  const candidate = await Candidate.enter(candidacy, options);
-  return (await candidate.waitForTurn(/* shouldWait */ false)) ? candidate : null;
+  const { candidate, hasWon } = await compete(candidacy, options, /* shouldWait */ false);
+  return hasWon ? candidate : null;
 }
 
-/** Runs `work` between `acquire` and the release. It resolves only if the lock was held all the time. */
+/** A candidate owns nothing yet. So if an outage has cost it its lease, or has made a call fail, it enters again. */
+async function compete(candidacy: Candidacy, options: LockOptions, shouldWait: boolean) {
+  const { leases, name } = candidacy;
+  // This throws for an invalid name, before a lease is granted.
+  selectCandidates(name);
+  throwIfClosed(candidacy);
+  const limits = new WaitLimits(name, options);
+  const { waits } = locksOf(leases);
+  waits.add(limits);
+  let candidate: Candidate | undefined;
+  try {
+    for (;;) {
+      try {
+        // The key of the previous attempt would stand before the new one, until its lease expires.
+        await candidate?.release(limits.options());
+        candidate = await Candidate.create(candidacy, options.ttl, limits);
+        return { candidate, hasWon: await candidate.compete(shouldWait) };
+      } catch (error) {
+        const mayPass = hasCode(error, 'lease-not-found') || (shouldWait && isTransient(error));
+        const { signal } = limits.options();
+        if (!mayPass || signal.aborted) throw error;
+        await pause(RETRY_MS, [signal]);
+      }
+    }
+  } catch (error) {
+    throwIfClosed(candidacy);
+    await candidate?.release({ timeoutMs: WITHDRAW_TIMEOUT_MS }).catch(() => undefined);
+    throw limits.explain(error);
+  } finally {
+    waits.delete(limits);
+  }
+}
+
+const isTransient = (error: unknown): boolean =>
+  error instanceof RelevoError &&
+  error.outcome !== 'refused' &&
+  !['not-owner', 'malformed'].includes(error.code);
+
+/** Runs `work`, and releases the lock. It resolves only if the lock was held all the time. */
 export async function runAsOwner(
   candidacy: Candidacy,
+  lock: Candidate,
   work: (lock: HeldLock) => unknown,
-  options: LockOptions,
 ): Promise<unknown> {
-  const lock = await acquire(candidacy, options);
-  try {
+  throwIfClosed(candidacy);
+  const { functions } = locksOf(candidacy.leases);
+  // `work` begins only when it is listed, because it may call `close` at once.
+  const running = Promise.resolve().then(async () => {
     const result = await work(lock);
-    // The signal is not enough: if `work` has blocked the event loop, the signal is not aborted yet.
-    const check = await candidacy.keys
-      .txn({ compares: [lock.isOwner] }, { signal: lock.signal })
-      .catch(() => null);
-    if (check?.succeeded === true) return result;
+    if (await lock.isStillOwner()) return result;
     const text = `the lock ${candidacy.name} may have been lost while its function ran; check what the function did`;
     throw new RelevoError('not-owner', 'unknown', text);
+  });
+  functions.add(running);
+  try {
+    return await running;
   } finally {
+    functions.delete(running);
     // A failure must not hide the result of `work`. The lock then ends with its lease.
     const limit = lock.signal.aborted ? { timeoutMs: WITHDRAW_TIMEOUT_MS } : {};
     await lock.release(limit).catch(() => undefined);
@@ -154,7 +213,10 @@ class Candidate implements Ownership {
   readonly #limits: WaitLimits;
   readonly #keepAlive: KeptAlive;
   readonly #ownershipEnded = new AbortController();
-  /** The revision that created this candidate's key; 0 until `enter` has written the key. */
+  /** It is aborted with `#ownershipEnded`, or earlier by `close`. */
+  readonly #mustStop = new AbortController();
+  #hasWon = false;
+  /** The revision that created this candidate's key; 0 until `#enter` has written the key. */
   #revision = 0;
 
   private constructor(candidacy: Candidacy, limits: WaitLimits, lease: LeaseId, leftMs: number) {
@@ -163,43 +225,30 @@ class Candidate implements Ownership {
     this.#candidacy = candidacy;
     this.#limits = limits;
     const { leases } = candidacy;
-    const candidates = activeCandidates.get(leases) ?? new Set<Candidate>();
-    activeCandidates.set(leases, candidates.add(this));
+    locksOf(leases).candidates.add(this);
     this.#keepAlive = leases.keepAlive(lease, leftMs);
-    void this.#keepAlive.ended.then(
+    void this.#keepAlive.ended.then((error) => {
+      if (error === null) return;
+      const hasExpired = isTransient(error) || error.code === 'lease-not-found';
       // The advice at the end of the message concerns the keep-alive, not the lock.
-      (error) =>
-        error && this.#endOwnership(`its lease is lost: ${error.message.replace(/;.*/, '')}`),
-    );
+      const reason = `its lease is lost: ${error.message.replace(/;.*/, '')}`;
+      this.#endOwnership(reason, hasExpired && !this.#hasWon ? 'lease-not-found' : 'not-owner');
+    });
   }
 
   /** @internal */
-  static async enter(candidacy: Candidacy, options: LockOptions): Promise<Candidate> {
-    const { keys, leases, name, value } = candidacy;
-    // This throws for an invalid name, before a lease is granted.
-    selectCandidates(name);
-    const limits = new WaitLimits(name, options);
+  static async create(
+    candidacy: Candidacy,
+    wantedTtl: number | undefined,
+    limits: WaitLimits,
+  ): Promise<Candidate> {
     const requestedAt = performance.now();
-    const { lease, ttl } = await leases
-      .grant(options.ttl ?? DEFAULT_TTL_SECONDS, limits.options())
-      .catch(limits.rethrow);
+    const { lease, ttl } = await candidacy.leases.grant(
+      wantedTtl ?? DEFAULT_TTL_SECONDS,
+      limits.options(),
+    );
     throwIfClosed(candidacy);
-    const leftMs = requestedAt + 1_000 * ttl - performance.now();
-    const candidate = new Candidate(candidacy, limits, lease, leftMs);
-    await candidate.#withdrawOnError(async () => {
-      const { key } = candidate;
-      const { succeeded, revision } = await keys.txn(
-        {
-          // A create revision of 0 means that the key does not exist.
-          compares: [{ key, target: 'createRevision', result: 'equal', value: 0 }],
-          success: [{ kind: 'put', key, value, lease }],
-        },
-        limits.options(),
-      );
-      if (!succeeded) throw new RelevoError('key-in-use', 'refused', KEY_IN_USE);
-      candidate.#revision = revision;
-    });
-    return candidate;
+    return new Candidate(candidacy, limits, lease, requestedAt + 1_000 * ttl - performance.now());
   }
 
   get revision(): number {
@@ -207,7 +256,7 @@ class Candidate implements Ownership {
   }
 
   get signal(): AbortSignal {
-    return this.#ownershipEnded.signal;
+    return this.#mustStop.signal;
   }
 
   get isOwner(): Compare {
@@ -218,35 +267,72 @@ class Candidate implements Ownership {
   }
 
   toJSON(): object {
-    const { key, revision, lease, signal } = this;
-    return { key, revision, lease: String(lease), isHeld: !signal.aborted };
+    const { key, revision, lease } = this;
+    return { key, revision, lease: String(lease), isHeld: !this.#ownershipEnded.signal.aborted };
   }
 
   [inspect.custom](): object {
     return this.toJSON();
   }
 
-  /** @internal */
-  async waitForTurn(shouldWait: boolean): Promise<boolean> {
-    const isOldest = await this.#withdrawOnError(() => this.#becomeOldest(shouldWait));
-    if (isOldest)
-      this.#watchOwnKey().catch((error: unknown) => this.#endOwnership((error as Error).message));
-    else await this.release(this.#limits.options());
-    return isOldest;
+  /**
+   * Resolves with whether this candidate has won. If not, it has withdrawn.
+   *
+   * @internal
+   */
+  async compete(shouldWait: boolean): Promise<boolean> {
+    try {
+      await this.#enter();
+      this.#hasWon = await this.#becomeOldest(shouldWait);
+    } catch (error) {
+      if (!this.signal.aborted) throw error;
+      const { code, message } = this.signal.reason as RelevoError;
+      throw new RelevoError(code, 'not-done', message);
+    }
+    if (!this.#hasWon) await this.release(this.#limits.options());
+    else {
+      this.#watchOwnKey().catch((error: unknown) => {
+        if (!this.signal.aborted) this.#endOwnership((error as Error).message);
+      });
+    }
+    return this.#hasWon;
   }
 
-  /** @internal */
+  /**
+   * Asks the cluster. The signal is not enough: if the program has blocked the event loop, the signal is not aborted yet.
+   *
+   * @internal
+   */
+  isStillOwner(): Promise<boolean> {
+    const { signal } = this.#ownershipEnded;
+    return this.#candidacy.keys.txn({ compares: [this.isOwner] }, { signal }).then(
+      ({ succeeded }) => succeeded,
+      () => false,
+    );
+  }
+
+  /**
+   * A waiter leaves the queue at once. An owner is only told to stop, and the returned function releases it.
+   *
+   * @internal
+   */
   static handleClose(candidate: Candidate): () => Promise<unknown> {
-    candidate.#endOwnership('the client was closed');
-    return () => {
-      candidate.#keepAlive.stop();
-      return candidate.#candidacy.leases.revoke(candidate.lease);
+    const { leases, name } = candidate.#candidacy;
+    const revoke = () => {
+      candidate.#endOwnership('the client was closed');
+      return leases.revoke(candidate.lease).catch(() => undefined);
     };
+    candidate.#mustStop.abort(
+      new RelevoError('closed', 'not-done', `the client closes, and gives up ${name}`),
+    );
+    if (candidate.#hasWon) return revoke;
+    const revoked = revoke();
+    return () => revoked;
   }
 
   async release(options: CallOptions = {}): Promise<void> {
+    if (isClientClosed(this.#candidacy.leases)) return;
     this.#endOwnership('it was released');
-    if (closedClients.has(this.#candidacy.leases)) return;
     try {
       await this.#candidacy.leases.revoke(this.lease, options);
     } catch (error) {
@@ -258,18 +344,28 @@ class Candidate implements Ownership {
     return this.release();
   }
 
+  async #enter(): Promise<void> {
+    const { keys, value } = this.#candidacy;
+    const { key, lease } = this;
+    const { succeeded, revision } = await keys.txn(
+      {
+        // A create revision of 0 means that the key does not exist.
+        compares: [{ key, target: 'createRevision', result: 'equal', value: 0 }],
+        success: [{ kind: 'put', key, value, lease }],
+      },
+      this.#limits.options(),
+    );
+    if (!succeeded) throw new RelevoError('key-in-use', 'refused', KEY_IN_USE);
+    this.#revision = revision;
+  }
+
   /**
    * Returns whether this candidate is the oldest. With `shouldWait`, it first waits until all older candidates are
    * gone. It watches only its direct predecessor, so that a release does not wake thousands of candidates.
    */
   async #becomeOldest(shouldWait: boolean): Promise<boolean> {
     const { keys, name } = this.#candidacy;
-    const newestTwo = {
-      sortBy: 'createRevision',
-      descending: true,
-      limit: 2,
-      keysOnly: true,
-    } as const;
+    const newestTwo = { sortBy: 'createRevision', descending: true, limit: 2 } as const;
     for (;;) {
       const options = this.#limits.options(this.signal);
       const { pairs, revision } = await keys.range(selectCandidates(name), {
@@ -282,6 +378,10 @@ class Candidate implements Ownership {
       if (own?.keyText !== this.key) this.#endOwnership('its key was deleted');
       this.signal.throwIfAborted();
       if (predecessor === undefined) return true;
+      if (predecessor.lease === 0 || isOwnLease(predecessor.lease)) {
+        const text = `${describeKey(predecessor.key)} blocks ${name}, because each key below ${name}/ counts as a candidate; choose another name, such as locks/${name}`;
+        throw new RelevoError('key-in-use', 'refused', text);
+      }
       if (!shouldWait) return false;
       await waitForChange(keys, { key: predecessor.key }, revision, options.signal);
     }
@@ -300,25 +400,13 @@ class Candidate implements Ownership {
     }
   }
 
-  async #withdrawOnError<Result>(step: () => Promise<Result>): Promise<Result> {
-    try {
-      return await step();
-    } catch (error) {
-      throwIfClosed(this.#candidacy);
-      // A candidate that has lost its place owns nothing, and may enter again.
-      const cause = this.signal.aborted
-        ? new RelevoError('not-owner', 'not-done', (this.signal.reason as Error).message)
-        : error;
-      await this.release({ timeoutMs: WITHDRAW_TIMEOUT_MS }).catch(() => undefined);
-      return this.#limits.rethrow(cause);
-    }
-  }
-
-  #endOwnership(reason: string): void {
-    activeCandidates.get(this.#candidacy.leases)?.delete(this);
-    if (!closedClients.has(this.#candidacy.leases)) this.#keepAlive.stop();
-    const message = `this client does not own ${this.#candidacy.name}: ${reason}`;
-    this.#ownershipEnded.abort(new RelevoError('not-owner', 'refused', message));
+  #endOwnership(reason: string, code = 'not-owner'): void {
+    const { leases, name } = this.#candidacy;
+    locksOf(leases).candidates.delete(this);
+    this.#keepAlive.stop();
+    const error = new RelevoError(code, 'refused', `this client does not own ${name}: ${reason}`);
+    this.#ownershipEnded.abort(error);
+    this.#mustStop.abort(error);
   }
 }
 
@@ -328,6 +416,7 @@ class WaitLimits {
   readonly #timeoutMs: number | undefined;
   readonly #timeout: AbortSignal | undefined;
   readonly #signal: AbortSignal | undefined;
+  readonly #ended = new AbortController();
 
   constructor(name: string, options: LockOptions) {
     const { timeoutMs, signal } = options;
@@ -338,19 +427,22 @@ class WaitLimits {
   }
 
   options(extraSignal?: AbortSignal): CallOptions & { readonly signal: AbortSignal } {
-    const signals = [this.#timeout, this.#signal, extraSignal].filter(
+    const signals = [this.#timeout, this.#signal, this.#ended.signal, extraSignal].filter(
       (signal) => signal !== undefined,
     );
     return { signal: AbortSignal.any(signals), timeoutMs: this.#timeoutMs };
   }
 
-  /** Rethrows an error, but never with the outcome `unknown`: a candidate that has failed owns nothing. */
-  readonly rethrow = (error: unknown): never => {
-    if (!(error instanceof RelevoError)) throw error;
-    if (this.#timeout?.aborted === true) {
+  end(): void {
+    this.#ended.abort();
+  }
+
+  /** Returns the error for the caller. It never has the outcome `unknown`: a candidate that has failed owns nothing. */
+  explain(error: unknown): unknown {
+    if (error instanceof RelevoError && this.#timeout?.aborted === true) {
       const message = `${this.#name} was not won within ${this.#timeoutMs} ms`;
-      throw new RelevoError('timeout', 'not-done', message);
+      return new RelevoError('timeout', 'not-done', message);
     }
-    throw asNotDone(error, `${this.#name} was not won`);
-  };
+    return asNotDone(error, `${this.#name} was not won`);
+  }
 }

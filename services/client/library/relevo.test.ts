@@ -73,16 +73,6 @@ test('a cancelled lock does not advise a retry with a request id', async () => {
 });
 
 describe('a put with a ttl', () => {
-  test.each([
-    ['grant', 1, 'not-done'],
-    ['put', 2, 'unknown'],
-  ])('is applied once by a retry, if the answer to its %s is lost', async (_, number, outcome) => {
-    const error = await loseAnswer(number, (signal) => relevo.put('a', '1', { ttl: 30, signal }));
-    expect(error.outcome).toBe(outcome);
-    const { lease } = await relevo.put('a', '1', { ttl: 30, requestId: error.requestId });
-    expect(await relevo.get('a')).toMatchObject({ version: 1, lease });
-  });
-
   test('refuses 0, and treats undefined as no ttl', async () => {
     await expect(relevo.put('a', '1', { ttl: 0 })).rejects.toThrow('seconds from 1 on');
     await relevo.put('a', '1', { ttl: undefined });

@@ -2,7 +2,8 @@
  * `Relevo` is the class with which programs use a cluster. Each method builds a request of etcd's API, sends it with
  * `callMethod`, and converts the response. Retries and failover happen in a lower layer, in `session/session.ts`.
  */
-import { RangeResponse } from '#proto/generated/messages.js';
+import type { Encodable } from '#core/protobuf/index.js';
+import { RangeResponse, type RequestOp } from '#proto/generated/messages.js';
 import { AuthCalls, type Auth } from './auth.js';
 import { callAndConvert, callMethod, callWithPairs } from './call-method.js';
 import { Calls, type MessageReader } from './calls.js';
@@ -16,7 +17,6 @@ import { LeaseCalls, type Leases } from './leases.js';
 import { Login } from './login.js';
 import { Namespace } from './namespace.js';
 import { endCandidacies } from './ownership.js';
-import { putWithTtl } from './put-with-ttl.js';
 import {
   copyData,
   toWireBytes,
@@ -43,6 +43,7 @@ import { CONNECT_SIGNATURES, KEYS_SIGNATURES } from './signatures.js';
 import { networkTransport, type Transport } from './transport.js';
 import type {
   CallOptions,
+  Compare,
   ConnectOptions,
   Data,
   DeleteOptions,
@@ -67,8 +68,9 @@ import type {
   Value,
   Watcher,
   WatchOptions,
+  WriteOptions,
 } from './types.js';
-import { Updates } from './updates.js';
+import { notOwnerError, Updates } from './updates.js';
 import { Watch } from './watch.js';
 
 const CLOSE_TIMEOUT_MS = 5_000;
@@ -100,7 +102,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     this.lease = new LeaseCalls(calls);
     this.auth = new AuthCalls(calls);
     this.cluster = new ClusterCalls(calls);
-    this.updates = new Updates(timeoutMs);
+    this.updates = new Updates(calls, timeoutMs);
   }
 
   /**
@@ -168,17 +170,39 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   /** Writes one key. */
   put(key: Data, value: Value, options: PutOptions = {}): Promise<PutResult> {
     try {
-      if (options.ttl !== undefined) {
-        const put = this.put.bind(this, copyData(key), copyData(value));
-        return putWithTtl(this.lease, options.ttl, { ...options }, put);
-      }
+      if (options.ttl !== undefined) return this.#putWithTtl(copyData(key), value, options);
       const request = putRequest(key, value, options);
+      if (options.lock !== undefined) {
+        const put = this.#writeIf(options.lock.isOwner, { requestPut: request }, options);
+        return put.then(({ step, ...rest }) =>
+          toPutResultWithPrevious({ ...rest, response: step?.responsePut ?? {} }),
+        );
+      }
       return options.returnPrevious === true
         ? callWithPairs(this.#calls, 'Put', request, options).then(toPutResultWithPrevious)
         : callAndConvert(this.#calls, 'Put', request, options, toPutResult);
     } catch (error) {
       return rejectWith(error);
     }
+  }
+
+  async #putWithTtl(key: Data, value: Value, options: PutOptions): Promise<PutResult> {
+    const { returnPrevious, timeoutMs, signal } = options;
+    const { written } = await this.updates.modify(key, { value }, options);
+    if (returnPrevious !== true) return written;
+    // The write has succeeded, so a failure to read the previous pair must not fail the call.
+    return this.get(key, { revision: written.revision - 1, timeoutMs, signal }).then(
+      (previous) => (previous === null ? written : { ...written, previous }),
+      () => ({ ...written, pairsOmitted: true }),
+    );
+  }
+
+  /** Sends a put or a delete in a transaction. `step` is its response. Rejects with `not-owner` if the lock is lost. */
+  async #writeIf(isOwner: Compare, write: Encodable<RequestOp<Uint8Array>>, options: WriteOptions) {
+    const request = { ...txnRequest({ compares: [isOwner] }), success: [write] };
+    const result = await callWithPairs(this.#calls, 'Txn', request, options);
+    if (!result.response.succeeded) throw notOwnerError();
+    return { ...result, step: result.response.responses[0] };
   }
 
   /** Reads one key. Resolves with null if it does not exist. */
@@ -221,6 +245,17 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   /** Deletes one key, or all selected keys in one revision. */
   async delete(selector: Data | KeySelector, options: DeleteOptions = {}): Promise<DeleteResult> {
     const request = deleteRequest(toSelector(selector), options);
+    if (options.lock !== undefined) {
+      const { step, metadata } = await this.#writeIf(
+        options.lock.isOwner,
+        { requestDeleteRange: request },
+        options,
+      );
+      return {
+        ...metadata,
+        ...toDeleteResult(step?.responseDeleteRange ?? { deleted: 0, prevKvs: [] }),
+      };
+    }
     const { response, metadata } = await callWithPairs(
       this.#calls,
       'DeleteRange',
@@ -281,13 +316,20 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   /**
-   * Waits for calls in flight, then releases this client's locks and leaderships, and closes the connection. Closing
-   * takes at most `timeoutMs` (default 5,000); a lock that is not released by then expires. Leases from `lease.grant`
-   * stay. Keep-alives continue while `close` waits. A put with a `ttl` that is still waiting for its lease fails with
-   * `closed`.
+   * Ends the watches and the waits for locks at once, and aborts `lock.signal` of each lock. Then it waits for the functions of `lock`,
+   * which may still make calls, and for the calls and updates that have begun. Only then does it release the locks and leaderships,
+   * and close the connection. Keep-alives continue until then, and leases from `lease.grant` stay.
+   *
+   * Closing takes at most `timeoutMs` (default 5,000). A lock that is not released by then expires after its time to live.
    */
   close(timeoutMs: number = CLOSE_TIMEOUT_MS): Promise<void> {
-    return this.#calls.close(timeoutMs, endCandidacies(this.lease));
+    const { functions, release } = endCandidacies(this.lease);
+    const isIdle = functions.length + this.updates.pending.length === 0;
+    // A function may begin more updates.
+    const work = isIdle
+      ? null
+      : Promise.allSettled(functions).then(() => Promise.all(this.updates.pending));
+    return this.#calls.close(timeoutMs, release, work);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -20,6 +20,7 @@ import type {
   DeleteOptions,
   KeySelector,
   LeaseId,
+  ModifyOptions,
   PutOptions,
   RangeOptions,
   Txn,
@@ -83,10 +84,36 @@ export function putRequest(key: Data, value: Value, options: PutOptions): NewReq
   const { lease, returnPrevious, keepLease } = options;
   return {
     key: toWireBytes(key),
-    value: typeof value === 'number' ? String(value) : toWireBytes(value),
+    value: toWireValue(value),
     lease: lease === undefined ? 0 : normalizeLeaseId(lease),
     prevKv: returnPrevious,
     ignoreLease: keepLease,
+  };
+}
+
+const toWireValue = (value: Value) =>
+  typeof value === 'number' ? String(value) : toWireBytes(value);
+
+/** With neither `value` nor `add`, the key keeps its value. */
+export interface Modification {
+  readonly value?: Value;
+  readonly add?: number;
+  readonly expected?: Compare;
+}
+
+/** The comparison of the lock comes first. */
+export function modifyRequest(
+  key: Data,
+  { value, add, expected }: Modification,
+  { ttl, lease = 0, lock }: ModifyOptions,
+): NewRequest<'Modify'> {
+  return {
+    key: toWireBytes(key),
+    value: value === undefined ? undefined : toWireValue(value),
+    add,
+    ttl,
+    lease: normalizeLeaseId(lease),
+    compare: [lock?.isOwner, expected].filter((each) => each !== undefined).map(toWireCompare),
   };
 }
 

@@ -98,7 +98,7 @@ test.each<[string, unknown[], string]>([
   ['update', ['a', () => 'b', { requestId: '7:9' }], 'has no field requestId'],
   ['update', ['a', () => 1, { lock: null }], 'lock has to be a lock'],
   ['lock', ['a', {}, () => undefined], 'options has to be an object'],
-  ['tryLock', ['a', () => undefined], 'options has to be an object'],
+  ['tryLock', ['a', () => undefined, 5], 'options has to be an object'],
   ['put', ['a', 'b', { ttlMs: 5 }], 'has no field ttlMs'],
   ['put', ['a', 'b', { once: true, requestId: '7:9' }], 'leave out once'],
   ['put', ['a', 'b', { lease: 0.5 }], '64 bits'],

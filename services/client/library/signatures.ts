@@ -33,10 +33,8 @@ const DATA: Check = (value) =>
   isText(value) && /\p{Surrogate}/u.test(value)
     ? ' has half of a surrogate pair'
     : TEXT_OR_BYTES(value);
-const VALUE = is(
-  'text, bytes or a finite number (putJson writes other values)',
-  (value) => isData(value) || Number.isFinite(value),
-);
+export const isValue = (value: unknown): boolean => isData(value) || Number.isFinite(value);
+const VALUE = is('text, bytes or a finite number (putJson writes other values)', isValue);
 /** The text 'false', as from an environment variable, would count as true. */
 const FLAG = optional(is('true or false', (value) => typeof value === 'boolean'));
 const WHOLE_NUMBER = numeric('a whole number below 2^53', Number.isSafeInteger);
@@ -51,12 +49,15 @@ const LEASE = is('a whole number of 64 bits (a bigint from 2^53 on)', (id) =>
   typeof id === 'bigint' ? id === BigInt.asIntN(64, id) : Number.isSafeInteger(id),
 );
 
-/** No options may have both `once` and `requestId`: the write would be applied a second time. */
 const options = <Type>(fields: Checks<Type>): Check =>
   optional(
-    object(fields, ({ once, requestId }) =>
-      once === true && requestId !== undefined ? ' has once and requestId; leave out once' : null,
-    ),
+    object(fields, ({ once, requestId, ttl, lease, keepLease }) => {
+      // The write would be applied a second time.
+      if (once === true && requestId !== undefined)
+        return ' has once and requestId; leave out once';
+      const hasLease = lease !== undefined || keepLease === true;
+      return ttl !== undefined && hasLease ? ' has a ttl and a lease; choose one' : null;
+    }),
   );
 
 const CALL_FIELDS = { timeoutMs: TIMEOUT, signal: ANY };
@@ -78,11 +79,11 @@ const RANGE_FIELDS: Checks<Api.RangeView> = {
 
 const READ_OPTIONS = options<Api.ReadOptions>(READ_FIELDS);
 const LOCK_OPTIONS = options({ ...CALL_FIELDS, ttl: optional(TTL) });
-const UPDATE_OPTIONS = options<Api.UpdateOptions>({
-  ...CALL_FIELDS,
-  lease: optional(LEASE),
-  lock: optional(is('a lock', (lock) => isObject(lock) && 'isOwner' in lock)),
-});
+const WORK_OR_OPTIONS: Check = (value) =>
+  typeof value === 'function' ? null : LOCK_OPTIONS(value);
+const LOCK = optional(is('a lock', (lock) => isObject(lock) && isObject(lock['isOwner'])));
+const MODIFY_FIELDS = { ttl: optional(TTL), lease: optional(LEASE), lock: LOCK };
+const MODIFY_OPTIONS = options<Api.ModifyOptions>({ ...WRITE_FIELDS, ...MODIFY_FIELDS });
 
 const SELECTOR_FIELDS = {
   key: optional(DATA),
@@ -172,7 +173,7 @@ export const KEYS_SIGNATURES = {
   put: {
     key: DATA,
     value: VALUE,
-    options: options<Api.PutOptions>({ ...WRITE_FIELDS, ...PUT_FIELDS, ttl: optional(TTL) }),
+    options: options<Api.PutOptions>({ ...WRITE_FIELDS, ...PUT_FIELDS, ...MODIFY_FIELDS }),
   },
   get: { key: DATA, options: READ_OPTIONS },
   getWithMeta: { key: DATA, options: READ_OPTIONS },
@@ -182,7 +183,7 @@ export const KEYS_SIGNATURES = {
   },
   delete: {
     selector: forDeletion(KEY_OR_SELECTOR),
-    options: options<Api.DeleteOptions>({ ...WRITE_FIELDS, returnPrevious: FLAG }),
+    options: options<Api.DeleteOptions>({ ...WRITE_FIELDS, returnPrevious: FLAG, lock: LOCK }),
   },
   txn: {
     txn: object<Api.Txn>(TXN_FIELDS),
@@ -213,16 +214,22 @@ export const KEYSPACE_SIGNATURES = {
     expected: (value: unknown) =>
       isObject(value) && 'modRevision' in value ? null : optional(VALUE)(value ?? undefined),
     value: VALUE,
-    options: options<Api.CasOptions>({ ...WRITE_FIELDS, lease: optional(LEASE) }),
+    options: MODIFY_OPTIONS,
   },
-  update: { key: DATA, change: ANY, options: UPDATE_OPTIONS },
-  increment: { key: DATA, by: optional(WHOLE_NUMBER), options: UPDATE_OPTIONS },
-  lock: {
-    name: ANY,
-    workOrOptions: (value: unknown) => (typeof value === 'function' ? null : LOCK_OPTIONS(value)),
-    options: LOCK_OPTIONS,
+  update: {
+    key: DATA,
+    change: ANY,
+    options: options<Api.UpdateOptions>({ ...CALL_FIELDS, ...MODIFY_FIELDS }),
   },
-  tryLock: { name: ANY, options: LOCK_OPTIONS },
+  increment: { key: DATA, by: optional(WHOLE_NUMBER), options: MODIFY_OPTIONS },
+  expire: {
+    key: DATA,
+    ttl: TTL,
+    options: options<Api.GuardedOptions>({ ...WRITE_FIELDS, lock: LOCK }),
+  },
+  timeToLive: { key: DATA, options: options<Api.CallOptions>(CALL_FIELDS) },
+  lock: { name: ANY, workOrOptions: WORK_OR_OPTIONS, options: LOCK_OPTIONS },
+  tryLock: { name: ANY, workOrOptions: WORK_OR_OPTIONS, options: LOCK_OPTIONS },
 };
 
 export const ELECTION_SIGNATURES = { campaign: { value: DATA, options: LOCK_OPTIONS } };

@@ -88,29 +88,30 @@ export interface WriteOptions extends CallOptions {
   readonly once?: boolean | undefined;
 }
 
-export interface PutOptions extends WriteOptions {
-  /** Attaches the key to this lease: the key is deleted when the lease ends. Without a lease, the key is detached. */
-  readonly lease?: LeaseId | undefined;
-  /** Deletes the key after this many seconds (at least 1), unless it is written again: grants a lease for this key alone. */
+export interface GuardedOptions extends WriteOptions {
+  /** Writes only while this lock is held. Otherwise the call rejects with the code `not-owner`. */
+  readonly lock?: { readonly isOwner: Compare } | undefined;
+}
+
+/** With neither `ttl` nor `lease`, `put` makes the key permanent. All other writes keep its lease, and so its remaining time. */
+export interface ModifyOptions extends GuardedOptions {
+  /** Deletes the key after this many seconds (at least 1). `increment` sets it only if the key does not expire yet. */
   readonly ttl?: number | undefined;
+  /** Attaches the key to this lease: the key is deleted when the lease ends. */
+  readonly lease?: LeaseId | undefined;
+}
+
+export interface PutOptions extends ModifyOptions {
   /** The key keeps the lease that it has. The call is refused if the key does not exist. */
   readonly keepLease?: boolean | undefined;
   /** Return the previous pair. */
   readonly returnPrevious?: boolean | undefined;
 }
 
-export interface CasOptions extends WriteOptions {
-  /** Attaches the key to this lease, or with 0 to no lease. By default, the key keeps the lease that it has. */
-  readonly lease?: LeaseId | undefined;
-}
-
 /** The timeout and the signal apply to the whole update, with all its attempts. */
-export interface UpdateOptions extends CallOptions, Pick<CasOptions, 'lease'> {
-  /** Writes only while this lock is held. Otherwise the call rejects with the code `not-owner`. */
-  readonly lock?: { readonly isOwner: Compare } | undefined;
-}
+export type UpdateOptions = Omit<ModifyOptions, 'requestId' | 'once'>;
 
-export interface DeleteOptions extends WriteOptions {
+export interface DeleteOptions extends GuardedOptions {
   /** Return the deleted pairs. */
   readonly returnPrevious?: boolean | undefined;
 }
@@ -291,8 +292,6 @@ export interface Written extends Served {
 export interface PutResult extends Written {
   /** The pair before the write. It is set only with `returnPrevious`, and only if the key existed. */
   readonly previous?: Pair;
-  /** The lease that was granted for the key, if the option `ttl` was given. */
-  readonly lease?: LeaseId;
 }
 
 /** Times to live are in seconds. */

@@ -52,13 +52,11 @@ describe('cas', () => {
     await relevo.cas('a', 1, 2);
     await relevo.increment('a');
     expect(await relevo.get('a')).toMatchObject({ text: '3', lease });
-    await relevo.cas('a', 3, 4, { lease: 0 });
-    expect(await relevo.get('a')).toMatchObject({ text: '4', lease: 0 });
   });
 });
 
 describe('update', () => {
-  test('takes the new value from its failed transaction, also if the key is gone', async () => {
+  test('reads again after a conflict, also if the key is gone', async () => {
     const interruptions = [() => relevo.put('a', 'other'), () => relevo.delete('a')];
     const seen: unknown[] = [];
     const result = await relevo.update('a', async (text) => {
@@ -67,7 +65,7 @@ describe('update', () => {
       return 'mine';
     });
     expect([result, seen]).toEqual(['mine', [undefined, 'other', undefined]]);
-    expect(sent().filter((kind) => kind === read)).toHaveLength(1);
+    expect(sent().filter((kind) => kind === read)).toHaveLength(3);
     expect(await textOf('a')).toBe('mine');
   });
 
@@ -98,9 +96,9 @@ describe('update', () => {
       const controller = new AbortController();
       const results = Promise.allSettled([
         client.update('a', () => new Promise<string>(() => undefined)),
-        client.increment('a', 1, { signal: controller.signal }),
-        client.increment('a', 2, { timeoutMs: 50 }),
-        client.increment('a', 4, { timeoutMs: 10_000 }),
+        client.update('a', () => 1, { signal: controller.signal }),
+        client.update('a', () => 2, { timeoutMs: 50 }),
+        client.update('a', () => 4, { timeoutMs: 10_000 }),
       ]);
       controller.abort();
       const notDone = (code: string) => ({ reason: { code, outcome: 'not-done' } });
@@ -120,6 +118,28 @@ describe('update', () => {
       await expect(relevo.increment(key, 1, { lock })).rejects.toMatchObject({ code: 'not-owner' });
     }
     expect([await textOf('a'), await textOf('missing')]).toEqual(['1', undefined]);
+  });
+
+  test('the callers of one client take turns, also through namespaces', async () => {
+    const next = (text = '0') => Number(text) + 1;
+    const counts = upTo(50).map((at) =>
+      at % 2 === 0 ? relevo.update('n/a', next) : relevo.namespace('n/').update('a', next),
+    );
+    expect(await Promise.all(counts)).toEqual(upTo(50));
+    expect(sent()).toEqual(upTo(50).flatMap(() => [read, write]));
+  });
+
+  test('gives up after too many conflicts, and says that nothing was written', () =>
+    withSteppedClock(async () => {
+      const losing = relevo.update('a', () => relevo.increment('a').then(() => 'mine'), {
+        timeoutMs: 600_000,
+      });
+      await expect(losing).rejects.toMatchObject({ code: 'conflict', outcome: 'not-done' });
+      expect(await textOf('a')).toBe('20');
+    }));
+
+  test('refuses an object from its function', async () => {
+    await expect(relevo.update('a', () => ({}) as string)).rejects.toThrow('JSON.stringify');
   });
 
   test('does not damage a binary value', async () => {
@@ -143,22 +163,8 @@ describe('increment', () => {
     expect([await relevo.increment('a', -2), await relevo.increment('a')]).toEqual([-2, -1]);
   });
 
-  test('the callers of one client take turns, also through namespaces', async () => {
-    const counts = upTo(50).map((at) =>
-      at % 2 === 0 ? relevo.increment('n/a') : relevo.namespace('n/').increment('a'),
-    );
-    expect(await Promise.all(counts)).toEqual(upTo(50));
-    expect(sent()).toEqual(upTo(50).flatMap(() => [read, write]));
-  });
-
-  test('among 20 busy clients, none starves', async () => {
-    while (clients.length < 20) await connect();
-    const counts = await Promise.all(
-      clients.map((client) => Promise.all(upTo(3).map(() => client.increment('a')))),
-    );
-    expect(counts.flat().sort((a, b) => a - b)).toEqual(upTo(60));
-    // Each client has its first turn before any has its third.
-    const turns = (at: number): number[] => counts.map((each) => each[at] ?? NaN);
-    expect(Math.max(...turns(0))).toBeLessThan(Math.min(...turns(2)));
+  test('is one request', async () => {
+    expect(await Promise.all(upTo(50).map(() => relevo.increment('a')))).toEqual(upTo(50));
+    expect(sent()).toEqual(upTo(50).map(() => write));
   });
 });

@@ -29,7 +29,7 @@ export class PendingCall extends FlowControlledCall {
   /** `SendQueue` sets this time when it postpones the call. */
   retryAt = 0;
 
-  readonly #method: number;
+  readonly method: number;
   readonly #payload: Uint8Array;
   readonly #minRevision: number;
   #session: number;
@@ -54,7 +54,7 @@ export class PendingCall extends FlowControlledCall {
     this.caller = request.caller;
     this.hasFixedRequestId = requestId !== null;
     this.lowestAwaited = requestId?.lowestAwaited ?? FIRST_SEQUENCE;
-    this.#method = request.method;
+    this.method = request.method;
     this.#payload = request.payload;
     this.#minRevision = request.minRevision;
     this.#session = requestId?.session ?? NO_SESSION;
@@ -119,7 +119,7 @@ export class PendingCall extends FlowControlledCall {
     const request = {
       id: 0, // `outgoing` assigns it.
       kind: this.kind,
-      method: this.#method,
+      method: this.method,
       session: this.#session,
       sequence: this.#sequence,
       lowestAwaited,

@@ -87,3 +87,16 @@ export function provesQuorum(call: PendingCall | undefined, { outcome }: Reply):
     outcome === Outcome.ok && (call?.kind === RequestKind.write || call?.kind === RequestKind.read)
   );
 }
+
+const CONFLICTS_MAX = 20;
+const CONFLICT_BACKOFF_MS_MIN = 5;
+const CONFLICT_BACKOFF_MS_MAX = 1_000;
+
+/**
+ * Returns how long an optimistic update waits after this many conflicts, or null if it gives up. `random` is from 0 to 1, and
+ * spreads the clients that have lost together. All pauses together stay below half of the default timeout.
+ */
+export function conflictBackoffMs(conflicts: number, random: number): number | null {
+  if (conflicts >= CONFLICTS_MAX) return null;
+  return random * Math.min(CONFLICT_BACKOFF_MS_MAX, CONFLICT_BACKOFF_MS_MIN * 2 ** conflicts);
+}

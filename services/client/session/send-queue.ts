@@ -1,8 +1,9 @@
 /**
- * Holds the calls of `ClientSession` that are not in flight, and decides the order in which they are sent. Retries go
- * first. New writes follow as soon as a session is open and gives them sequence numbers. Reads come last. The queue
+ * Holds the calls of `ClientSession` that are not in flight, and decides the order in which they are sent. Renewals of
+ * leases go first, because a lock depends on them, and then retries. New writes follow as soon as a session is open and gives them sequence numbers. Reads come last. The queue
  * also sends the requests that open, keep alive and close the session.
  */
+import { METHODS } from '#core/api/methods.js';
 import { NO_BYTES, RequestKind } from '#core/envelope/frames.js';
 import type { OutgoingCalls } from '#core/envelope/outgoing-calls.js';
 import { byArrival, PendingCall, type SessionPurpose } from './pending-call.js';
@@ -21,6 +22,9 @@ const SESSION_REQUEST_KINDS = {
   close: RequestKind.closeSession,
 } as const;
 
+export const isRenewal = ({ method }: PendingCall): boolean =>
+  method === METHODS.LeaseKeepAlive.number;
+
 export class SendQueue {
   readonly #timeoutMs: number;
   readonly #outgoing: OutgoingCalls<PendingCall>;
@@ -29,6 +33,7 @@ export class SendQueue {
   #cancelledBytes = 0;
   /** New writes wait until this time, because the server had no room for an earlier write. */
   #writesResumeAt = -Infinity;
+  #renewals: PendingCall[] = [];
   /** Calls that were sent before, or whose request id the caller supplied; in order of arrival. */
   #retries: PendingCall[] = [];
   /** New writes, which wait for a session and a sequence number. */
@@ -61,12 +66,13 @@ export class SendQueue {
   add(call: PendingCall): void {
     if (call.hasFixedRequestId) this.#retries.push(call);
     else if (call.isWrite) this.#writes.push(call);
+    else if (isRenewal(call)) this.#renewals.push(call);
     else this.#reads.push(call);
   }
 
   resend(calls: readonly PendingCall[]): void {
     if (calls.length === 0) return;
-    for (const call of calls) this.#retries.push(call);
+    for (const call of calls) (isRenewal(call) ? this.#renewals : this.#retries).push(call);
     this.#retries.sort(byArrival);
   }
 
@@ -100,6 +106,7 @@ export class SendQueue {
   send(now: number, wantsKeepAlive: boolean): void {
     if (this.#postponed.length > 0) this.requeueDue(now);
     const send = (call: PendingCall): boolean => this.#trySend(call, now);
+    if (this.#renewals.length > 0) this.#renewals = drain(this.#renewals, send);
     if (this.#retries.length > 0) this.#retries = drain(this.#retries, send);
     if (this.#retries.length === 0) {
       if (this.#writes.length > 0 && now >= this.#writesResumeAt) {
@@ -155,6 +162,7 @@ export class SendQueue {
 
   dropSettled(): void {
     this.#cancelledBytes = 0;
+    this.#renewals = this.#renewals.filter(isPending);
     this.#retries = this.#retries.filter(isPending);
     this.#writes = this.#writes.filter(isPending);
     this.#reads = this.#reads.filter(isPending);

@@ -105,6 +105,8 @@ export type SessionEvent =
   | { readonly type: 'replies'; readonly replies: readonly Reply[] }
   /** Refuses new calls, waits for the pending ones, ends the session and the connection, and calls `closed()`. */
   | { readonly type: 'close' }
+  /** Ends only the open watches, as `close` would. */
+  | { readonly type: 'end-watches' }
   /** Cancels all pending calls, and closes the connection. */
   | { readonly type: 'abort' };
 

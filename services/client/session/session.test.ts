@@ -1,6 +1,7 @@
 import { Outcome, RequestKind, type Request } from '#core/envelope/frames.js';
 import { ONCE } from './session-types.js';
 import { Bench } from '../testing/bench.js';
+import { encodeRequest } from './encoded-request.js';
 
 const numbers = (requests: Request[]) =>
   requests.map(({ session, sequence }) => [session, sequence]);
@@ -384,6 +385,20 @@ describe('bounds', () => {
     const [first] = bench.take();
     bench.reply(first);
     expect(bench.take()).toHaveLength(1);
+  });
+
+  test('the renewal of a lease overtakes the waiting calls, also beyond `callsMax`', () => {
+    const bench = new Bench({ callsMax: 3 });
+    bench.handle({ type: 'connect' });
+    bench.connected({ requestsMax: 1 });
+    for (const id of [1, 2, 3]) bench.read(id);
+    const renewal = encodeRequest('LeaseKeepAlive', { ID: 7 });
+    bench.handle({
+      type: 'calls',
+      calls: [{ ...renewal, callId: 4, timeoutMs: 0, minRevision: 0, requestId: null }],
+    });
+    bench.reply(bench.take()[0]);
+    expect(bench.take()).toMatchObject([{ method: renewal.method }]);
   });
 
   test('a call beyond `callsMax` fails as overloaded', () => {

@@ -42,7 +42,7 @@ import {
   type SessionPorts,
   type Settlement,
 } from './session-types.js';
-import { SendQueue } from './send-queue.js';
+import { isRenewal, SendQueue } from './send-queue.js';
 import { WriteSession } from './write-session.js';
 
 /** The shortest interval between two scans for expired calls. A timeout may be late by this much. */
@@ -151,9 +151,10 @@ export class ClientSession {
       case 'close':
         if (this.#state === 'open') this.#state = 'draining';
         // Closing waits for all pending calls, but a watch would never end.
-        for (const call of this.#calls.values()) {
-          if (call.isWatch) this.#giveUp(call, 'closed', 'the client was closed');
-        }
+        this.#endWatches();
+        break;
+      case 'end-watches':
+        this.#endWatches();
         break;
       case 'abort':
         this.#abort();
@@ -192,7 +193,7 @@ export class ClientSession {
     const call = new PendingCall('call', this.#queue.nextOrder(), request, deadline);
     if (this.#state !== 'open') {
       this.#fail(call, outcomeWithoutReply(call), 'closed', 'this client is closed; connect again');
-    } else if (this.#calls.size >= this.#config.callsMax) {
+    } else if (this.#calls.size >= this.#config.callsMax && !isRenewal(call)) {
       const text = `${this.#calls.size} calls are pending, the limit; await some first`;
       this.#fail(call, outcomeWithoutReply(call), 'overloaded', text);
     } else {
@@ -200,6 +201,12 @@ export class ClientSession {
       this.#queue.add(call);
       this.#limitFailoverDelay(call, now);
       if (deadline < this.#earliestDeadline) this.#earliestDeadline = deadline;
+    }
+  }
+
+  #endWatches(): void {
+    for (const call of this.#calls.values()) {
+      if (call.isWatch) this.#giveUp(call, 'closed', 'the client was closed');
     }
   }
 

@@ -102,10 +102,10 @@ export function withOptions(args: readonly unknown[], options: object): unknown[
   return [[], [undefined], [undefined, undefined]].map((skipped) => [...args, ...skipped, options]);
 }
 
-/** The response has only its header, and a transaction succeeds. A watch is refused, so that it ends. */
+/** The response has only its header, a transaction succeeds, and a lease lives. A watch is refused, so that it ends. */
 function minimalReplies({ id, kind }: Request, { response }: Method): Reply[] {
   if (kind === RequestKind.watch) return [failure(id, Outcome.refused, 'unimplemented', '')];
-  const fields = { header: { revision: 1 }, succeeded: true };
+  const fields = { header: { revision: 1 }, succeeded: true, TTL: 10 };
   return [{ ...emptyReply(id, Outcome.ok), payload: encode(response, fields) }];
 }
 

@@ -4,7 +4,9 @@ import { outputOf, spawnRelevo } from '../fixture.js';
 
 const LINES: readonly (readonly [line: string, status: number, output: RegExp])[] = [
   ['set cli/a one -o json', 0, /"revision"/],
-  ['set cli/a two --ttl 600s -o json', 0, /"lease"/],
+  ['set cli/a two --ttl 600s -o json', 0, /"ttl"/],
+  ['incr cli/a', 2, /^$/],
+  ['incr cli/n 5', 0, /^5/],
   ['get cli/a', 0, /^two/],
   ['ls cli/', 0, /cli\/a/],
   ['history cli/a', 0, /one.*two/s],

@@ -18,7 +18,7 @@ async function expectExactSum(connect: () => Promise<Relevo>, heal: Heal): Promi
   const counts: number[] = [];
   for (let failover = 0; failover < FAILOVERS; failover++) {
     const killLeader = await heal();
-    // At this count, the other callers have their transactions in flight.
+    // At this count, the other callers have their increments in flight.
     const killAt = counts.length + CALLERS / 4;
     const count = async (client: Relevo): Promise<void> => {
       for (let left = INCREMENTS; left > 0; left--) {

@@ -68,6 +68,34 @@ describe('the library', () =>
       await client.lease.revoke(lease);
     });
 
+    test('a time to live is set, kept, renewed and removed by its key', async () => {
+      const client = await (await sharedBackend()).connect();
+      const minutesLeft = async () =>
+        Math.ceil(((await client.timeToLive('hits')) ?? 0) / 600) * 10;
+      const leasesBefore = await client.lease.list();
+      expect([
+        await client.expire('hits', 60),
+        await client.cas('hits', 1, 2, { ttl: 60 }),
+      ]).toEqual([false, false]);
+      expect(await client.lease.list()).toEqual(leasesBefore);
+      await client.increment('hits', 1, { ttl: 600 });
+      await client.increment('hits', 1, { ttl: 6_000 });
+      expect([await client.cas('hits', 2, 3), await minutesLeft()]).toEqual([true, 10]);
+      expect([await client.expire('hits', 1_200), await minutesLeft()]).toEqual([true, 20]);
+      const lock = await client.lock('meter');
+      expect(await client.cas('hits', 2, 4, { lock })).toBe(false);
+      await lock.release();
+      await expect(client.cas('hits', 3, 4, { lock })).rejects.toMatchObject({ code: 'not-owner' });
+      await client.put('hits', 'many');
+      expect(await minutesLeft()).toBe(Infinity);
+      await expect(client.increment('hits')).rejects.toMatchObject({
+        code: 'wrong-value',
+        outcome: 'refused',
+      });
+      // etcd keeps the leases that the key has left.
+      for (const { lease } of await client.lease.list()) await client.lease.revoke(lease);
+    });
+
     test('errors have the same codes', async () => {
       const { connect } = await sharedBackend();
       const client = await connect();

@@ -2,7 +2,7 @@
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';
-import { FIRST_LEASE, RECORDS_PREFIX } from '#core/api/reserved.js';
+import { FIRST_LEASE, isOwnLease, RECORDS_PREFIX } from '#core/api/reserved.js';
 import { ArchiveClient, ArchiveReport } from '#proto/generated/relevo/v1/admin.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { fileName } from '#services/archiver/layout.js';
@@ -92,6 +92,47 @@ describe('the archive', () => {
       await expect(bench.restore('2001-01-01')).rejects.toThrow('it begins at revision');
       await expect(bench.restore(1e9)).rejects.toThrow('it ends at revision');
     });
+
+    // A backup of etcd is its own snapshot, and its leases belong to no key.
+    if (!isEtcd) {
+      test('a backup and the archive restore each key that is rewritten all the time, with its time to live', async () => {
+        const keys = Array.from({ length: 20 }, (_, at) => `session/${at}`);
+        const backup = `${bench.folder}.jsonl`;
+        const rewrite = (key: string) => client.put(key, 'expires', { ttl: 500 });
+        await Promise.all(keys.map(rewrite));
+        const stop = new AbortController();
+        const writers = keys.map(async (key, at) => {
+          while (!stop.signal.aborted) {
+            // Half of the keys also lose their lease again and again.
+            if (at % 2 === 0) await client.put(key, 'stays');
+            await rewrite(key);
+          }
+        });
+        const saved = await bench.run('backup -o json', backup).finally(() => stop.abort());
+        await Promise.all(writers);
+        await write('last', '');
+        const { revision } = JSON.parse(saved.out) as { revision: number };
+        for (const lines of [
+          await bench.restore(undefined, backup),
+          await bench.restore(revision),
+        ]) {
+          const pairs = lines.flatMap((line) =>
+            line.kind === 'key' && keys.includes(line.pair.key) ? line.pair : [],
+          );
+          const ownLeases = lines.flatMap((line) =>
+            line.kind === 'lease' && isOwnLease(line.lease.lease) ? line.lease : [],
+          );
+          const expiring = pairs.filter(({ value }) => value === 'expires');
+          expect(pairs).toHaveLength(keys.length);
+          expect(ownLeases.map(({ lease }) => lease).sort()).toEqual(
+            expiring.map(({ lease }) => lease).sort(),
+          );
+          expect(ownLeases.filter(({ ttl }) => ttl === 500).length).toBeGreaterThanOrEqual(
+            keys.length / 2,
+          );
+        }
+      });
+    }
 
     test('--deletions brings back the last values from the archive, as from the history', async () => {
       const undo = (since: number, ...more: string[]) =>

@@ -1,12 +1,13 @@
 /**
- * `relevo cas` (compare and swap) writes a key only if a condition holds. It is one transaction, whose failure branch
- * reads the key, so that the user sees the current value.
+ * `relevo cas` (compare and swap) writes a key only if a condition holds. Otherwise it shows the value that the key had at
+ * that moment.
  */
-import type { Compare, Data, Pair, TxnResult } from '../../index.js';
+import type { Compare, Data, Pair, Written } from '../../index.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { parseMoment, resolveMoment, type Moment } from '../moment.js';
+import { parseSeconds } from '../option-values.js';
 import { VALUES_HELP, type Command } from '../command.js';
 import { formatSource, pairJson, reportWritten } from '../output/results.js';
 
@@ -17,6 +18,7 @@ const USAGE =
 interface CasOptions {
   readonly absent?: boolean;
   readonly rev?: Moment;
+  readonly ttl?: number;
 }
 
 export const cas: Command<[string, string[]], CasOptions> = {
@@ -33,6 +35,11 @@ export const cas: Command<[string, string[]], CasOptions> = {
         'write only if this is the revision of the last change, or the key is unchanged since this time: cas KEY NEW --rev N',
         parseMoment,
       )
+      .option(
+        '--ttl <time>',
+        'delete the key after this time; by default, it keeps its time',
+        parseSeconds,
+      )
       .addHelpText('after', VALUES_HELP);
   },
   async run(invocation, [keyArgument, values], options) {
@@ -40,16 +47,13 @@ export const cas: Command<[string, string[]], CasOptions> = {
     const { compare, value } = await parseCondition(invocation, key, values, options);
     const client = await invocation.client();
     const startedMs = invocation.cli.now();
-    const result = await client.txn(
-      {
-        compares: [compare],
-        success: [{ kind: 'put', key, value }],
-        failure: [{ kind: 'range', key }],
-      },
-      invocation.writeOptions(),
+    const { written, succeeded } = await client.updates.modify(
+      key,
+      { value, expected: compare },
+      { ...invocation.writeOptions(), ttl: options.ttl },
     );
-    if (!result.succeeded) return reportMismatch(invocation, keyArgument, result);
-    await reportWritten(invocation, 'OK', result, startedMs, { succeeded: true });
+    if (!succeeded) return reportMismatch(invocation, keyArgument, written);
+    await reportWritten(invocation, 'OK', written, startedMs, { succeeded: true });
     return ExitCode.ok;
   },
 };
@@ -92,29 +96,28 @@ async function readModRevisionAt(invocation: Invocation, key: Data, time: Date):
   return (await client.get(key, options))?.modRevision ?? 0;
 }
 
-/** Prints the current value. `result.pairsOmitted` means that the cluster could not return that value. */
+/** Prints the value that the comparison has seen, if that can still be read. */
 async function reportMismatch(
   invocation: Invocation,
   name: string,
-  result: TxnResult,
+  result: Written,
 ): Promise<ExitCode> {
   const { print } = invocation;
   const source = await formatSource(invocation, result);
-  const [read] = result.results;
-  const pair: Pair | undefined = read?.kind === 'range' ? read.pairs[0] : undefined;
+  const client = await invocation.client();
+  const options = { ...invocation.callOptions(), revision: result.revision };
+  const pair = await client.get(invocation.key(name), options).catch(() => 'unknown' as const);
   if (print.isJson) {
     print.json({
       ok: false,
       succeeded: false,
       revision: result.revision,
       requestId: result.requestId,
-      ...(result.pairsOmitted ? { pairsOmitted: true } : foundJson(pair)),
+      ...(pair === 'unknown' ? { pairsOmitted: true } : foundJson(pair)),
     });
-  } else if (result.pairsOmitted) {
-    print.note(
-      `not written: ${name} has another value, which is too large to show or no longer stored${source}`,
-    );
-  } else if (pair === undefined) {
+  } else if (pair === 'unknown') {
+    print.note(`not written: ${name} has another value, which could not be read${source}`);
+  } else if (pair === null) {
     print.note(`not written: the key ${name} does not exist${source}`);
   } else {
     const { value, modRevision } = pair;
@@ -123,6 +126,6 @@ async function reportMismatch(
   return ExitCode.negative;
 }
 
-function foundJson(pair: Pair | undefined): Readonly<Record<string, unknown>> {
-  return pair === undefined ? { found: false } : { found: true, ...pairJson(pair) };
+function foundJson(pair: Pair | null): Readonly<Record<string, unknown>> {
+  return pair === null ? { found: false } : { found: true, ...pairJson(pair) };
 }

@@ -16,6 +16,7 @@ import { files } from './files.js';
 import { get } from './get.js';
 import { history } from './history.js';
 import { importKeys } from './import.js';
+import { incr } from './incr.js';
 import { inspect } from './inspect.js';
 import { leader } from './leader.js';
 import { lease } from './lease.js';
@@ -70,6 +71,7 @@ export const GROUPS: readonly CommandGroup[] = [
       [del, 'city', 'delete a key, or all keys with a --prefix'],
       [ls, '', 'list the keys and values'],
       [cas, 'city Rome Oslo', 'write only if the key has the old value'],
+      [incr, 'visits', 'add 1, or another number, to a counter'],
       [watch, 'app/', 'show each change of the keys with a prefix'],
       [lease, 'grant 30', 'manage leases, which delete keys after a time'],
       [lock, 'backup', 'wait for a lock, and hold it'],

@@ -42,11 +42,10 @@ test.each([
   const { connect } = world;
   world.connect = async (...args) => {
     const client = await connect(...args);
-    const tryLock = client.tryLock.bind(client);
-    client.tryLock = (name, lockOptions) => {
-      timeouts.push(lockOptions?.timeoutMs);
-      return tryLock(name, lockOptions);
-    };
+    client.tryLock = ((name: string, lockOptions: { timeoutMs?: number }) => {
+      timeouts.push(lockOptions.timeoutMs);
+      return other.tryLock(name, lockOptions);
+    }) as typeof client.tryLock;
     return client;
   };
   await other.lock('job');

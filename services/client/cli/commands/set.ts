@@ -23,17 +23,10 @@ export const set: Command<[string, string], { ttl?: number; lease?: LeaseId }> =
     const value = await invocation.value(valueArgument);
     const client = await invocation.client();
     const startedMs = invocation.cli.now();
-    if (ttl !== undefined && (lease !== undefined || invocation.settings.requestId !== null)) {
-      throw new UsageError(
-        '--ttl grants a new lease, so it cannot be combined with --lease or --request-id',
-      );
-    }
-    const result = await client.put(key, value, {
-      ...invocation.writeOptions(),
-      ...(ttl === undefined ? {} : { ttl }),
-      ...(lease === undefined ? {} : { lease }),
-    });
-    await reportWritten(invocation, 'OK', result, startedMs, { lease: result.lease ?? lease });
+    if (ttl !== undefined && lease !== undefined)
+      throw new UsageError('--ttl cannot be combined with --lease');
+    const result = await client.put(key, value, { ...invocation.writeOptions(), ttl, lease });
+    await reportWritten(invocation, 'OK', result, startedMs, { lease, ttl });
     return ExitCode.ok;
   },
 };

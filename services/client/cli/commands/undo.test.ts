@@ -291,7 +291,8 @@ test.each(['undo --since 3', 'undo --since 5', 'import - --prune'])(
     await released.release();
     await write('app/colour=wrong');
     await client.lock('app/pay');
-    const { lease } = await client.put('app/web', 'new', { ttl: 60 });
+    await client.put('app/web', 'new', { ttl: 60 });
+    const lease = (await client.get('app/web'))?.lease;
     const { exit, out } = await run(`${line} --prefix app/ --yes`);
     expect(out).toMatch(/because of a lease.*app.pay.*app.web.*wrote 1 key/s);
     expect([exit, await client.tryLock('app/pay')]).toEqual([0, null]);
@@ -302,7 +303,8 @@ test.each(['undo --since 3', 'undo --since 5', 'import - --prune'])(
 
 test('a key that got a lease by mistake comes back after the lease has ended', async () => {
   await write('a=1');
-  await client.lease.revoke((await client.put('a', '2', { ttl: 60 })).lease ?? 0);
+  await client.put('a', '2', { ttl: 60 });
+  await client.lease.revoke((await client.get('a'))?.lease ?? 0);
   await run('undo --rev 3 --yes');
   expect(await state()).toBe('a=1');
 });

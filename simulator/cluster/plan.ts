@@ -73,6 +73,8 @@ export interface Plan {
   readonly requestsMax?: number;
   /** Clients that use leases. */
   readonly leaseHolders: number;
+  /** Clients with a counter that may expire. The default is half of `leaseHolders`. */
+  readonly counterClients?: number;
   /** Clients that watch keys. */
   readonly watchers: number;
   /** Clients that speak etcd's API to the proxies: how many of each kind. Absent: none. */

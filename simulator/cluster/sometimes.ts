@@ -59,6 +59,8 @@ export const SOMETIMES: readonly string[] = [
   'large binary value written',
   'lease expired',
   'lease keep-alive ok',
+  'counter increment ok',
+  'counter expired',
   'lease revoke ok',
   'large deletion',
   'leader change with writes in flight',

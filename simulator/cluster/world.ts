@@ -11,6 +11,7 @@ import { Faults } from './faults/faults.js';
 import type { FaultEvent } from './faults/fault-context.js';
 import { Invariants, type InvariantsOptions } from './invariants/index.js';
 import { LeaseTerms } from './invariants/lease-terms.js';
+import { CounterClient } from './clients/counter-client.js';
 import { LeaseHolder } from './clients/lease-holder.js';
 import { Losses, type Memberships } from './faults/losses.js';
 import { boundsOf, namedNode } from './node/config.js';
@@ -50,7 +51,7 @@ export class World extends Simulation<WorldEvent> {
     this.count(what);
   });
   readonly flooder: Flooder | null;
-  readonly leaseHolders: readonly LeaseHolder[];
+  readonly leaseHolders: readonly (LeaseHolder | CounterClient)[];
   readonly watchers: readonly Watcher[];
   readonly etcdClients: readonly ApiClient[];
   /** Those of `etcdClients` that watch. */
@@ -282,19 +283,15 @@ export class World extends Simulation<WorldEvent> {
     return flooder;
   }
 
-  private makeLeaseHolders(): LeaseHolder[] {
+  private makeLeaseHolders(): (LeaseHolder | CounterClient)[] {
     const { allNodes, proxies, clients, leaseTerms } = this;
     const first = allNodes.length + proxies.length + clients.length + 1;
-    return Array.from({ length: this.plan.leaseHolders }, (_, at) => {
+    const { leaseHolders, counterClients = Math.floor(leaseHolders / 2) } = this.plan;
+    return Array.from({ length: leaseHolders + counterClients }, (_, at) => {
       // Some connect directly to the nodes.
       const endpoints = at % 2 === 0 ? proxies : this.random.shuffle([...allNodes]);
-      const holder = new LeaseHolder(
-        this,
-        first + at,
-        `holder${String(at + 1)}`,
-        endpoints,
-        leaseTerms,
-      );
+      const Holder = at < leaseHolders ? LeaseHolder : CounterClient;
+      const holder = new Holder(this, first + at, `holder${String(at + 1)}`, endpoints, leaseTerms);
       this.put(holder);
       return holder;
     });

@@ -89,6 +89,8 @@ export function replicaConfigOf(
         exemptFromSizeMs: 0,
       },
       sessionTimeoutMs: plan.sessionTimeoutMs,
+      // The simulated keys live for only a few seconds.
+      leaseClockIntervalMs: 300,
       ...(plan.hasUsers === true && { loginTimeoutMs: LOGIN_TIMEOUT_MS }),
     },
     diskStallMs: plan.electionTimeoutMsMin,

@@ -22,6 +22,7 @@ const BARE: Fixed = {
   thinkMs: 100,
   readersPerNode: 0,
   leaseHolders: 0,
+  counterClients: 0,
   watchers: 0,
   capacity: 0,
   large: false,

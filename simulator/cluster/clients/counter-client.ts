@@ -1,0 +1,121 @@
+/**
+ * A client with a counter that may expire. Nobody else writes its key, so it knows each answer in advance: an increment adds exactly
+ * one, and the key is there until its time to live has passed. After an unknown outcome, it takes a new key.
+ */
+import { decode } from '#core/protobuf/index.js';
+import { CompareTarget, ModifyResponse } from '#proto/generated/messages.js';
+import { encodeRequest } from '#services/client/session/encoded-request.js';
+import type { Settlement } from '#services/client/session/session-types.js';
+import { ClientProcess } from './client-process.js';
+import { PropertyBroken } from '../invariants/broken.js';
+import type { LeaseTerms } from '../invariants/lease-terms.js';
+import type { Environment, Process, Timer } from '../process.js';
+
+/** `put` and `cas` also raise the counter by one. */
+const KINDS = ['increment', 'increment', 'increment', 'put', 'cas', 'renew'] as const;
+/** In seconds. With 0, the key keeps its time. */
+const TTLS = [0, 0, 1, 2, 3];
+/** Some calls come this close to the end of the key, in ms. */
+const NEAR_MS = 100;
+
+interface Call {
+  readonly kind: (typeof KINDS)[number];
+  readonly ttl: number;
+  readonly sentAt: number;
+}
+
+export class CounterClient extends ClientProcess {
+  /** While this is true, it makes new calls. */
+  calling = true;
+  private keyNumber = 0;
+  /** It is 0 while the key does not exist. */
+  private count = 0;
+  /** The key must exist until this time. It is Infinity if the key has no time to live. */
+  private aliveUntil = Infinity;
+  private pending: Call | null = null;
+
+  constructor(
+    world: Environment,
+    number: number,
+    name: string,
+    endpoints: readonly Process[],
+    private readonly terms: LeaseTerms,
+  ) {
+    super(world, number, name, 1, endpoints);
+  }
+
+  get busy(): boolean {
+    return this.pending !== null;
+  }
+
+  private get key(): string {
+    return `leased-${this.name}-${this.keyNumber}`;
+  }
+
+  protected override boot(): void {
+    super.boot();
+    this.wait();
+  }
+
+  protected timerDue(timer: Timer): void {
+    if (timer.kind !== 'call' || this.pending !== null || !this.calling) return;
+    const { key, count, random } = this;
+    const kind = count === 0 ? 'increment' : random.pick(KINDS);
+    // The answer to a put does not tell whether the key was gone, so a put always sets a new time.
+    const ttl = Math.max(random.pick(TTLS), kind === 'put' ? 1 : 0);
+    const value = String(count + 1);
+    const compare = [{ key, target: CompareTarget.VALUE, value: String(count) }];
+    const change = { increment: { add: 1 }, put: { value }, cas: { value, compare }, renew: {} }[
+      kind
+    ];
+    this.pending = { kind, ttl, sentAt: this.world.now };
+    this.send(encodeRequest('Modify', { key, ttl, ...change }));
+  }
+
+  protected settle(_callId: number, settlement: Settlement): void {
+    const call = this.pending;
+    if (call === null) return;
+    this.pending = null;
+    this.world.count(`counter ${call.kind} ${settlement.outcome}`);
+    if (settlement.outcome === 'ok') this.check(call, decode(ModifyResponse, settlement.payload));
+    else if (settlement.code === 'key-not-found') this.expired();
+    else if (settlement.outcome === 'unknown') {
+      this.keyNumber += 1;
+      [this.count, this.aliveUntil] = [0, Infinity];
+    }
+    this.wait();
+  }
+
+  private check({ kind, ttl, sentAt }: Call, { succeeded, sum }: ModifyResponse): void {
+    if (!succeeded || (kind === 'increment' && sum === 1 && this.count > 0)) this.expired();
+    if (!succeeded) return;
+    if (kind !== 'renew') this.count += 1;
+    if (kind === 'increment' && sum !== this.count)
+      throw new PropertyBroken(
+        'counter',
+        `an increment of ${this.key} gave ${sum}, and not ${this.count}`,
+      );
+    if (ttl > 0 && (kind !== 'increment' || this.aliveUntil === Infinity))
+      this.aliveUntil = this.terms.promisedUntil(ttl * 1_000, sentAt);
+  }
+
+  private expired(): void {
+    const earlyMs = this.aliveUntil - this.world.now;
+    if (earlyMs > 0)
+      throw new PropertyBroken(
+        'counter',
+        `${this.key} is gone or changed, ${earlyMs.toFixed(1)} ms before its time`,
+      );
+    this.world.count('counter expired');
+    [this.count, this.aliveUntil] = [0, Infinity];
+  }
+
+  private wait(): void {
+    const { random, aliveUntil, world } = this;
+    const ms =
+      aliveUntil < Infinity && random.chance(0.15)
+        ? Math.max(0, aliveUntil - world.now + random.between(-NEAR_MS, 2 * NEAR_MS))
+        : random.exponential(30);
+    world.schedule(this, ms, { type: 'timer', timer: { kind: 'call', caller: 0 } });
+  }
+}

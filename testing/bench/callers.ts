@@ -8,7 +8,7 @@ export type Load = {
   /** The number of keys, watches or leases, depending on the kind. */
   readonly keys: number;
   readonly valueBytes: number;
-  /** The number of connections that share the watches of the kind `events`. Default: 1. */
+  /** The number of connections that share the watches of the kind `events`, or the callers of a Node program. Default: 1. */
   readonly clients?: number;
 } & Pace;
 

@@ -15,6 +15,7 @@ export interface Case {
 
 const KIB = 1024;
 const SMALL = { keys: 10_000, valueBytes: 100 };
+const HOT_KEY = { keys: 1, valueBytes: 6, callers: 50 };
 const OBJECTS = { keys: 10_000, valueBytes: 2 * KIB };
 const LARGE = { keys: 1_000, valueBytes: 64 * KIB };
 const LEASES = { keys: 100_000, valueBytes: 0 };
@@ -88,6 +89,36 @@ export const CASES: readonly Case[] = [
     name: 'node-get',
     title: 'get of 100 bytes from a Node program, 100 callers',
     load: { kind: 'get', ...SMALL, callers: 100 },
+    isNodeProgram: true,
+  },
+  {
+    name: 'node-ttl',
+    title: 'put of 100 bytes with a time to live from a Node program, 100 callers',
+    load: { kind: 'ttl', ...SMALL, callers: 100 },
+    isNodeProgram: true,
+  },
+  {
+    name: 'node-hot',
+    title: 'put of one key from a Node program, 50 callers',
+    load: { kind: 'put', ...HOT_KEY },
+    isNodeProgram: true,
+  },
+  {
+    name: 'node-counter',
+    title: 'increment of one key from a Node program, 50 callers',
+    load: { kind: 'increment', ...HOT_KEY },
+    isNodeProgram: true,
+  },
+  {
+    name: 'node-hot50',
+    title: 'put of one key from 50 clients in Node',
+    load: { kind: 'put', ...HOT_KEY, clients: 50 },
+    isNodeProgram: true,
+  },
+  {
+    name: 'node-counter50',
+    title: 'increment of one key from 50 clients in Node',
+    load: { kind: 'increment', ...HOT_KEY, clients: 50 },
     isNodeProgram: true,
   },
   {

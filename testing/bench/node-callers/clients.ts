@@ -6,14 +6,31 @@ import type { Relevo } from '#services/client/index.js';
 
 export interface Client {
   put(key: string, value: Buffer): Promise<unknown>;
+  putWithTtl(key: string, value: Buffer, ttl: number): Promise<unknown>;
+  increment(key: string): Promise<unknown>;
   /** Resolves to the length of the value in bytes, or to undefined if the key does not exist. */
   get(key: string): Promise<number | undefined>;
 }
 
 /** The part of `etcd3` that the benchmark uses. */
 interface Etcd3 {
-  put(key: string): { value(value: Buffer): { exec(): Promise<unknown> } };
-  get(key: string): { buffer(): Promise<Buffer | null> };
+  put(key: string): { value(value: Buffer): Etcd3Put };
+  get(key: string): {
+    buffer(): Promise<Buffer | null>;
+    exec(): Promise<{ kvs: { value: Buffer; mod_revision: string }[] }>;
+  };
+  if(
+    key: string,
+    column: 'Mod',
+    operator: '==',
+    value: string,
+  ): { then(put: Etcd3Put): { commit(): Promise<{ succeeded: boolean }> } };
+  readonly leaseClient: { leaseGrant(request: { TTL: number }): Promise<{ ID: string }> };
+}
+
+interface Etcd3Put {
+  lease(id: string): Etcd3Put;
+  exec(): Promise<unknown>;
 }
 
 /** `build`: the folder of a built commit. */
@@ -23,6 +40,8 @@ export async function connectRelevo(build: string, endpoints: readonly string[])
   const client = await library.Relevo.connect(endpoints);
   return {
     put: (key, value) => client.put(key, value),
+    putWithTtl: (key, value, ttl) => client.put(key, value, { ttl }),
+    increment: (key) => client.increment(key),
     get: async (key) => (await client.get(key))?.value.length,
   };
 }
@@ -35,6 +54,20 @@ export function connectEtcd3(folder: string, endpoints: readonly string[]): Clie
   const client = new library.Etcd3({ hosts: endpoints });
   return {
     put: (key, value) => client.put(key).value(value).exec(),
+    async putWithTtl(key, value, TTL) {
+      const { ID } = await client.leaseClient.leaseGrant({ TTL });
+      await client.put(key).value(value).lease(ID).exec();
+    },
+    async increment(key) {
+      for (let succeeded = false; !succeeded;) {
+        const [pair] = (await client.get(key).exec()).kvs;
+        const put = client.put(key).value(Buffer.from(`${Number(pair?.value ?? 0) + 1}`));
+        ({ succeeded } = await client
+          .if(key, 'Mod', '==', pair?.mod_revision ?? '0')
+          .then(put)
+          .commit());
+      }
+    },
     get: async (key) => (await client.get(key).buffer())?.length,
   };
 }

@@ -39,6 +39,11 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'a large backup and its restore',
   },
   {
+    name: 'web-app',
+    file: 'dist/testing/end-to-end/web-app/main.js',
+    checks: 'the sessions, the rate limit and the job of the example, under faults and restarts',
+  },
+  {
     name: 'etcd-check',
     file: 'dist/testing/etcd/main.js',
     checks: 'etcd and Relevo give the same responses',

@@ -140,6 +140,7 @@ const FAULTS = [
   faults('blackout'),
   faults('majority-lost'),
   faults('locks', '--seconds 30'),
+  program('web-app'),
   faults('deletion'),
   faults('members'),
   faults('full-disk'),

@@ -20,12 +20,34 @@ export function isReservedLease(id: Int64): boolean {
   return id >= FIRST_LEASE && id < FIRST_LEASE + RESERVED_LEASE_COUNT;
 }
 
-/** A key's own lease has an id from this on. The id is its only mark, so the mark survives backups, archives and a move to etcd and back. */
-export const FIRST_OWN_LEASE = 8e15;
+/**
+ * The id of a key's own lease has the digits 800EMMMNNNNNNNNN: its time to live is at most MMM × 10^E seconds, and N is a serial
+ * number. Leases have no history, but keys have. So a backup or an archive can restore a key whose lease ended before it was listed.
+ */
+const FIRST_OWN_LEASE = 8e15;
+const SERIAL_COUNT = 1e9;
+const MANTISSA_COUNT = 1e3;
 const OWN_LEASE_COUNT = 1e13;
 
 export function isOwnLease(id: Int64): boolean {
   return id >= FIRST_OWN_LEASE && id < FIRST_OWN_LEASE + OWN_LEASE_COUNT;
+}
+
+/** `ttl` is in seconds, from 1 to 9e9. */
+export function ownLeaseId(ttl: number, serial: number): number {
+  let [mantissa, exponent] = [ttl, 0];
+  for (; mantissa >= MANTISSA_COUNT; exponent++) mantissa = Math.ceil(mantissa / 10);
+  return (
+    FIRST_OWN_LEASE +
+    (exponent * MANTISSA_COUNT + mantissa) * SERIAL_COUNT +
+    (serial % SERIAL_COUNT)
+  );
+}
+
+/** Returns the seconds of a key's own lease, rounded up to three digits. */
+export function ttlOfOwnLease(id: Int64): number {
+  const digits = Math.floor((Number(id) - FIRST_OWN_LEASE) / SERIAL_COUNT);
+  return Math.max(1, (digits % MANTISSA_COUNT) * 10 ** Math.floor(digits / MANTISSA_COUNT));
 }
 
 /** `npm start` measures a failover by deleting this key. The key does not exist, so the deletion changes no data. */

@@ -23,8 +23,8 @@ import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js'
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: '92ce2d53198c83cbcad7d0e9acd6d8d53f57a59c10e2801b7f773f2ce36bee27',
-    stateHash: '3a91c6a41d1b2a45',
+    sha256: 'ea67f9c8671ad4d7ec869207a30e41aeed700c70ca01a22a76ab33c979a9d3d6',
+    stateHash: '9c2d2ae6159baa71',
   },
 ];
 

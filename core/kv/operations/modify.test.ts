@@ -1,7 +1,8 @@
 import { AlarmType } from '#proto/generated/messages.js';
 import { METHODS } from '../../api/methods.js';
-import { FIRST_OWN_LEASE } from '../../api/reserved.js';
+import { ownLeaseId } from '../../api/reserved.js';
 import { encode } from '../../protobuf/index.js';
+import { BackupCheck, backupHead } from '../snapshot/backup.js';
 import { Driver, put, range, remove, storeFrom, txn } from '../testing/driver.js';
 import type { Compare } from '../types.js';
 import { parseRequest, type WriteOperation } from './index.js';
@@ -89,12 +90,12 @@ describe('a counter', () => {
 
 describe('a time to live', () => {
   beforeEach(() => void write(modify({ value: '1', ttl: 600 })));
-  const LEASE = FIRST_OWN_LEASE + 2;
+  const LEASE = ownLeaseId(600, 2);
 
   test('keeps its lease when it is renewed, and the old expiry then does nothing', () => {
-    write(modify({ ttl: 30 }));
+    write(modify({ ttl: 600 }));
     driver.apply({ kind: 'expire-lease', lease: LEASE, granted: 2 });
-    expect(driver.store.leases()).toEqual([{ lease: LEASE, ttl: 30, granted: 3 }]);
+    expect(driver.store.leases()).toEqual([{ lease: LEASE, ttl: 600, granted: 3 }]);
     expect(get()?.value).toBe('1');
     driver.apply({ kind: 'expire-lease', lease: LEASE, granted: 3 });
     expect([get(), driver.store.leaseCount, driver.store.ownLeaseCount]).toEqual([undefined, 0, 0]);
@@ -129,6 +130,26 @@ describe('a time to live', () => {
       { lease: get()?.lease, ttl: 30 },
     ]);
   });
+
+  test.each([
+    [1, 1],
+    [86_400, 86_400],
+    [9_991, 10_000],
+    [9e9, 9e9],
+  ])(
+    'of %d s replaces the old lease, and a backup without the lease restores %d s',
+    (ttl, restored) => {
+      write(modify({ ttl }));
+      expect(driver.store.leases()).toMatchObject([{ ttl }]);
+      const check = new BackupCheck();
+      check.add(backupHead(driver.store.revision, null));
+      for (const line of driver.lines()) if (line.startsWith('{"key"')) check.add(line);
+      expect(check.toPlan()).toMatchObject({
+        keys: 1,
+        leases: new Map([[get()?.lease, restored]]),
+      });
+    },
+  );
 
   test('cannot be shared, and its renewal creates no key', () => {
     expect(write(put('b', '', { lease: LEASE }))).toMatchObject({ code: 'invalid' });

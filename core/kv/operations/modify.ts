@@ -5,7 +5,8 @@
  * The time to live is a lease that belongs to the key (`../lease-table.ts`). See docs/decisions.md#counters-and-times-to-live.
  */
 import type { ModifyRequest } from '#proto/generated/messages.js';
-import { FIRST_OWN_LEASE, isOwnLease } from '../../api/reserved.js';
+import { isOwnLease, ownLeaseId } from '../../api/reserved.js';
+import { deriveId } from '../epoch.js';
 import { checkPut, evaluateCompare, putKey } from '../execution.js';
 import { NEWEST } from '../data/keyspace.js';
 import { refused } from '../refusal.js';
@@ -143,7 +144,7 @@ function write(
   const newValue = add === undefined ? value : String(sum);
   const oldLease = current?.lease ?? NO_LEASE;
   const grants = ttl > 0 && (add === undefined || oldLease === NO_LEASE);
-  const needsNewLease = grants && !isOwnLease(oldLease);
+  const addsLease = grants && !isOwnLease(oldLease);
   const put: Put = {
     kind: 'put',
     key,
@@ -155,16 +156,27 @@ function write(
   const problem =
     checkKey(key) ??
     checkPut(put, state) ??
-    (needsNewLease ? checkHeapQuota(state) : checkQuota(state));
+    (addsLease ? checkHeapQuota(state) : checkQuota(state));
   if (problem !== null) return problem;
 
-  // A rewritten key keeps the id of its lease. So a backup that has copied the key still finds the lease afterwards.
-  const newLease = needsNewLease ? leases.findUnusedId(FIRST_OWN_LEASE + index) : put.lease;
+  // The id of a lease tells its time, so it stays only if that is the same.
+  const needsNewId = addsLease || (grants && leases.get(oldLease)?.ttl !== ttl);
+  const newLease = needsNewId ? findUnusedId(state, ttl, index) : put.lease;
   if (grants) leases.add({ lease: newLease, ttl, granted: index });
   const revision = keyspace.revision + 1;
-  putKey(needsNewLease ? { ...put, lease: newLease } : put, state, revision);
+  putKey(needsNewId ? { ...put, lease: newLease } : put, state, revision);
   keyspace.completeRevision(revision);
   return { kind: 'modify', revision, failedCompare: null, sum };
+}
+
+/** Used serial numbers come in long runs, so the search jumps far. */
+const SERIAL_STEP = 618_033_989;
+
+function findUnusedId({ leases, epochs }: State, ttl: number, index: number): LeaseId {
+  for (let serial = deriveId(epochs, index); ; serial += SERIAL_STEP) {
+    const id = ownLeaseId(ttl, serial);
+    if (leases.get(id) === undefined) return id;
+  }
 }
 
 /** Returns the sum, or the refusal `wrong-value`. A missing key counts as 0. No message has the value, which may be a secret. */

@@ -3,7 +3,7 @@
  * (`state-lines.ts`), but only the current keys, the leases and the users. This file writes a backup's first line, the
  * head. This file also checks a backup, and converts the backup into the first state of a new cluster.
  */
-import { isOwnLease } from '../../api/reserved.js';
+import { isOwnLease, ttlOfOwnLease } from '../../api/reserved.js';
 import { Auth } from '../auth/auth.js';
 import { authLineCount, authLines, AuthReader, type AuthLine } from './auth-lines.js';
 import { SnapshotMalformed } from './snapshot-restorer.js';
@@ -103,7 +103,7 @@ export interface RestorePlan extends BackupTables {
  *
  * The new cluster gets the current keys. Older versions, sessions and members of the old cluster are left out. Users
  * and roles are kept. Leases are kept, with their full time to live. A key whose lease is missing is left out, because
- * that lease ended during the backup.
+ * that lease ended during the backup. A key's own lease also ends when the key is written again, so such a key stays.
  */
 export class BackupCheck {
   #lineCount = 0;
@@ -150,7 +150,11 @@ export class BackupCheck {
       throw new SnapshotMalformed(this.#lineCount + 1, problem);
     }
     let keys = this.#keyCount;
-    for (const [lease, count] of this.#keyCountByLease) if (!this.#leases.has(lease)) keys -= count;
+    for (const [lease, count] of this.#keyCountByLease) {
+      if (this.#leases.has(lease)) continue;
+      if (isOwnLease(lease)) this.#leases.set(lease, ttlOfOwnLease(lease));
+      else keys -= count;
+    }
     // The key of such a lease was written after the backup's revision, or deleted before it.
     for (const lease of this.#leases.keys())
       if (isOwnLease(lease) && !this.#keyCountByLease.has(lease)) this.#leases.delete(lease);

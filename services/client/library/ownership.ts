@@ -5,12 +5,20 @@
  */
 import { inspect } from 'node:util';
 import { KEY_IN_USE } from '#core/api/errors.js';
-import { isOwnLease } from '#core/api/reserved.js';
 import { asNotDone, hasCode, RelevoError } from './error.js';
 import { fullKeys, toFullKey } from './full-keys.js';
 import { pause, type Leases } from './leases.js';
 import { describeKey } from './results.js';
-import type { CallOptions, Compare, Data, KeptAlive, Keys, KeySelector, LeaseId } from './types.js';
+import type {
+  CallOptions,
+  Compare,
+  Data,
+  KeptAlive,
+  Keys,
+  KeySelector,
+  LeaseId,
+  Pair,
+} from './types.js';
 
 export interface LockOptions {
   /** If this program dies, the next candidate wins after this many seconds. The default is 10. */
@@ -189,6 +197,10 @@ export function selectCandidates(name: string): { readonly prefix: string } {
   if (typeof given === 'string' && given !== '') return { prefix: `${given}/` };
   throw new TypeError('the name of a lock or an election has to be text, and not empty');
 }
+
+/** The key of a candidate ends with its lease. Some clients of etcd write that in decimal. */
+const isCandidate = ({ keyText, lease }: Pair): boolean =>
+  lease !== 0 && [16, 10].some((base) => keyText.endsWith(lease.toString(base)));
 
 /** Resolves when a selected key changes after `revision`, that revision is compacted, or the watch is ended. */
 export async function waitForChange(
@@ -378,7 +390,7 @@ class Candidate implements Ownership {
       if (own?.keyText !== this.key) this.#endOwnership('its key was deleted');
       this.signal.throwIfAborted();
       if (predecessor === undefined) return true;
-      if (predecessor.lease === 0 || isOwnLease(predecessor.lease)) {
+      if (!isCandidate(predecessor)) {
         const text = `${describeKey(predecessor.key)} blocks ${name}, because each key below ${name}/ counts as a candidate; choose another name, such as locks/${name}`;
         throw new RelevoError('key-in-use', 'refused', text);
       }

@@ -127,9 +127,7 @@ describe('the archive', () => {
           expect(ownLeases.map(({ lease }) => lease).sort()).toEqual(
             expiring.map(({ lease }) => lease).sort(),
           );
-          expect(ownLeases.filter(({ ttl }) => ttl === 500).length).toBeGreaterThanOrEqual(
-            keys.length / 2,
-          );
+          expect(new Set(ownLeases.map(({ ttl }) => ttl))).toEqual(new Set([500]));
         }
       });
     }

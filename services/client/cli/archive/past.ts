@@ -11,7 +11,7 @@ import { describePosition } from '#services/archiver/archive.js';
 import { lifeName } from '#services/archiver/layout.js';
 import { readChangesAfter, readMoment } from '#services/archiver/moments.js';
 import { NEWEST, type KeyConsumer, type SeriesState } from '#services/archiver/series-reader.js';
-import { UNKNOWN_TTL_SECONDS } from '#services/archiver/series-writer.js';
+import { ttlOfUnlisted } from '#services/archiver/series-writer.js';
 import { readIdentity } from '#services/archiver/process/cluster-port.js';
 import { BackupWriter } from '../backup/backup-writer.js';
 import { withScratchFile } from '../backup/plain-file.js';
@@ -47,7 +47,7 @@ export function withArchivedBackup<Result>(
       invocation.print.note(
         'Authentication is OFF in this state, but it was on earlier. If you did not turn it off, restore an earlier revision.',
       );
-    const leases = new Map([...usedLeases].map((id) => [id, ttls.get(id) ?? UNKNOWN_TTL_SECONDS]));
+    const leases = new Map([...usedLeases].map((id) => [id, ttls.get(id) ?? ttlOfUnlisted(id)]));
     writer.addTables({ leases, auth });
     writer.end(writer.keys);
     return use(path);

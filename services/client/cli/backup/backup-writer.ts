@@ -61,8 +61,8 @@ export class BackupWriter {
   #encoder: LineFileWriter | null = null;
   #hash = createHash('sha256');
   keys = 0;
-  /** The leases of the keys that were passed to `add`. */
-  readonly leases = new Set<Pair['lease']>();
+  /** Whether any key that was passed to `add` has a lease. */
+  hasLeases = false;
   bytes = 0;
 
   constructor(output: BackupOutput, clusterId: string) {
@@ -83,7 +83,7 @@ export class BackupWriter {
   }
 
   add(pairs: readonly Pair[]): void {
-    for (const { lease } of pairs) if (lease !== NO_LEASE) this.leases.add(lease);
+    this.hasLeases ||= pairs.some(({ lease }) => lease !== NO_LEASE);
     this.addLines(pairs.map(keyLine));
   }
 

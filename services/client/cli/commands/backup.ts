@@ -3,9 +3,6 @@
  * the client library, so it works from any host while the cluster serves.
  */
 import { existsSync } from 'node:fs';
-import { isOwnLease } from '#core/api/reserved.js';
-import type { LeaseId } from '#core/kv/index.js';
-import { UNKNOWN_TTL_SECONDS } from '#services/archiver/series-writer.js';
 import { TERMINATED_STATUS } from '#runtime/lifecycle/signals.js';
 import { AtomicFile } from '#runtime/lifecycle/atomic-file.js';
 import { BackupStream, BackupWriter, type BackupOutput } from '../backup/backup-writer.js';
@@ -77,21 +74,13 @@ async function saveText(
   file: string,
 ): Promise<BackupResult> {
   const writer = new BackupWriter(output, clusterId);
-  // Only the leader can list leases. A stale backup does so only if a key has one, and otherwise works without a leader.
-  const isStale = invocation.settings.consistency === 'stale';
-  const leasesBefore = isStale ? NO_LEASES : await listLeases(invocation);
   const { revision, servedBy, count } = await copyKeys(invocation, NEWEST_REVISION, writer);
   // A nightly job must not replace the last good backup after the data was lost.
   if (writer.keys === 0 && file !== '-' && existsSync(file))
     throw new PreconditionFailed(
       `the cluster has no keys, so ${file} was not replaced; choose another name`,
     );
-  const leasesAfter =
-    isStale && writer.leases.size === 0 ? NO_LEASES : await listLeases(invocation);
-  writer.addTables({
-    leases: mergeLeases(writer.leases, leasesBefore, leasesAfter),
-    auth: toStoredAuth(await readAuth(invocation, { secrets: true })),
-  });
+  await addLeasesAndAuth(invocation, writer);
   const sha256 = writer.end(count);
   const nodeName = nodes.find(({ state }) => state?.nodeId === servedBy)?.state?.name ?? servedBy;
   const { keys, bytes } = writer;
@@ -106,29 +95,17 @@ async function saveSnapshot(invocation: Invocation, output: BackupOutput): Promi
   return { summary: `a snapshot of etcd, ${fields.bytes} bytes`, fields };
 }
 
-/** The time to live of each lease, in seconds. */
-type Ttls = ReadonlyMap<LeaseId, number>;
-const NO_LEASES: Ttls = new Map();
-
-async function listLeases(invocation: Invocation): Promise<Ttls> {
-  const leases = await (await invocation.client()).lease.list(invocation.callOptions());
-  return new Map(leases.map(({ lease, ttl }) => [lease, ttl]));
-}
-
 /**
- * Leases have no history, so they are listed before and after the copy of the keys. If a client's lease has ended meanwhile, it is
- * left out, and `restore` omits its keys. A key's own lease also ends if the key is written without a time to live, so it always stays.
+ * Call this after `copyKeys`. A lease that ended in between is then missing, and `restore` omits its keys. Only the
+ * leader can list leases, so a stale backup skips the leases if no key has a lease, and then works without a leader.
  */
-function mergeLeases(used: Iterable<LeaseId>, before: Ttls, after: Ttls): Ttls {
-  const merged = new Map(after);
-  for (const lease of used) {
-    if (isOwnLease(lease))
-      merged.set(
-        lease,
-        Math.max(before.get(lease) ?? 0, after.get(lease) ?? 0) || UNKNOWN_TTL_SECONDS,
-      );
-  }
-  return merged;
+async function addLeasesAndAuth(invocation: Invocation, writer: BackupWriter): Promise<void> {
+  const { consistency } = invocation.settings;
+  const client = await invocation.client();
+  const skipsLeases = consistency === 'stale' && !writer.hasLeases;
+  const leases = skipsLeases ? [] : await client.lease.list(invocation.callOptions());
+  const auth = toStoredAuth(await readAuth(invocation, { secrets: true }));
+  writer.addTables({ leases: new Map(leases.map(({ lease, ttl }) => [lease, ttl])), auth });
 }
 
 /** npm prints the name of a script to standard output, so the backup would not begin with its header. */

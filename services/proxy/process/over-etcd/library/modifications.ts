@@ -82,8 +82,10 @@ export class Modifications {
     const { header, succeeded, responses } = await api
       .call('Txn', txn, call)
       .catch(async (error: unknown) => {
-        // After most other errors, the write may have happened.
-        if (findCode(toFailure(error)) === 'key-not-found') await this.#revokeUnused(granted, call);
+        // etcd may apply a write that it refuses for lack of space.
+        const failure = toFailure(error);
+        if (failure.outcome === 'refused' && findCode(failure) !== 'no-space')
+          await this.#revokeUnused(granted, call);
         throw error;
       });
     if (succeeded) return { header, succeeded, sum };

@@ -121,7 +121,7 @@ const ALLOWED = [
   ],
   [
     'dashboard',
-    ['simulator', 'core/events', MESSAGES],
+    ['simulator', 'core/events', 'runtime/folders', MESSAGES],
     'The dashboard gets live data over HTTP, and runs the simulator for everything else.',
   ],
   [

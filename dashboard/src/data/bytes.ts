@@ -104,9 +104,4 @@ export function dumpLine(bytes: Bytes, row: number, width: number): string {
   return `${offset}  ${digits.padEnd(3 * width)} ${part.replace(/[^ -~]/g, '·')}`;
 }
 
-/** Returns the first key after all keys with this prefix, or null if there is none. */
-export function endOfPrefix(prefix: Bytes): Bytes | null {
-  let last = prefix.length - 1;
-  while (last >= 0 && prefix[last] === '\xff') last -= 1;
-  return last < 0 ? null : prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);
-}
+export { endOfPrefix } from '#runtime/folders/folders.js';

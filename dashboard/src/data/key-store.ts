@@ -4,8 +4,8 @@
  */
 import type { Bytes } from './bytes.js';
 
+export { COUNT_ONLY } from '#runtime/folders/folders.js';
 export const NO_LEASE = '0';
-export const COUNT_ONLY = 0;
 
 export interface KeyRange {
   readonly from: Bytes;

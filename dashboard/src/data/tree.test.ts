@@ -1,7 +1,8 @@
+import { findSubfolder } from '#runtime/folders/folders.js';
 import { readHistory } from './history.js';
 import { intersectRanges, type KeyStore, type Pair } from './key-store.js';
 import { readRows } from './rows.js';
-import { findSubfolder, NEW_SEARCH, readPage, searchKeys, type Entry } from './tree.js';
+import { NEW_SEARCH, readPage, searchKeys, type Entry } from './tree.js';
 
 const pairOf = (key: string, modRevision = 1): Pair => ({
   key,

@@ -1,4 +1,11 @@
 /** Reads a range of any size in pages, all at one revision. */
+import {
+  COUNT_ONLY,
+  readFolderPage,
+  type FolderPage,
+  type Keyed,
+  type ReadRange,
+} from '#runtime/folders/folders.js';
 import { endOfPrefix } from '../index.js';
 import type { Pair, KeySelector, RangeOptions, RangeResult, RelevoClient } from '../index.js';
 import type { Invocation } from './invocation.js';
@@ -15,7 +22,7 @@ type KeyRange =
   | { readonly prefix: Uint8Array }
   | { readonly key: Uint8Array; readonly end: Uint8Array };
 /** A page that was cut short has no `servedBy`. */
-type Page = Pick<RangeResult, 'pairs' | 'more' | 'count' | 'revision'> & {
+export type Page = Pick<RangeResult, 'pairs' | 'more' | 'count' | 'revision'> & {
   readonly servedBy?: number;
 };
 
@@ -86,4 +93,50 @@ export async function* readPairs(
   const options = { ...invocation.callOptions(), revision };
   for await (const { pairs } of readPages(await invocation.client(), keys, NO_LIMIT, options))
     yield* pairs;
+}
+
+/** A prefix that ends with a slash, and the number of keys below it. */
+export interface Folder {
+  readonly key: Buffer;
+  readonly count: number;
+}
+
+/** Like `readPages`, but a subfolder stands for all its keys, and counts once towards `limit`. */
+export async function* readLevel(
+  client: RelevoClient,
+  keys: { readonly prefix: Uint8Array },
+  limit: number,
+  options: RangeOptions,
+): AsyncGenerator<Omit<Page, 'pairs'> & { readonly pairs: readonly (Pair | Folder)[] }> {
+  let revision = options.revision ?? NEWEST_REVISION;
+  // One zero byte is both the smallest key, and the mark for a range without an end.
+  const toBytes = (key: string | null): Buffer =>
+    Buffer.from(key === null || key === '' ? '\0' : key, 'latin1');
+  const readKeys: ReadRange<Keyed> = async (query) => {
+    const view = { limit: query.limit, countOnly: query.limit === COUNT_ONLY, keysOnly: true };
+    const range = { key: toBytes(query.from), end: toBytes(query.to) };
+    const { pairs, ...result } = await client.range(range, { ...options, ...view, revision });
+    if (revision === NEWEST_REVISION) revision = result.revision;
+    return { ...result, pairs: pairs.map(({ key }) => ({ key: key.toString('latin1') })) };
+  };
+  const prefix = Buffer.from(keys.prefix).toString('latin1');
+  let remaining = limit === NO_LIMIT ? Infinity : limit;
+  for (let start: string | null = prefix; start !== null && remaining > 0;) {
+    const { entries, count, next }: FolderPage<Keyed> = await readFolderPage(
+      readKeys,
+      prefix,
+      start,
+    );
+    // Only the values that are shown are read.
+    const rows = entries.slice(0, remaining).map(async (entry) => {
+      const key = toBytes(entry.key);
+      if (entry.kind === 'folder') return [{ key, count: entry.count }];
+      // Node warns of more than ten listeners on one signal.
+      const signal = options.signal && AbortSignal.any([options.signal]);
+      return (await client.range({ key }, { ...options, revision, signal })).pairs;
+    });
+    yield { pairs: (await Promise.all(rows)).flat(), count, revision, more: next !== null };
+    remaining -= rows.length;
+    start = next;
+  }
 }

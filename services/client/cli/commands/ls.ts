@@ -2,7 +2,7 @@
 import { Option } from 'commander';
 import type { Pair, RangeOptions } from '../../index.js';
 import { formatBytes } from '../output/bytes.js';
-import { NO_LIMIT, readPages } from '../pages.js';
+import { NO_LIMIT, readLevel, readPages, type Folder } from '../pages.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
@@ -15,7 +15,18 @@ import { formatKeyCount } from '../undo/preview.js';
 const COLUMNS = ['KEY', 'VALUE', 'REVISION', 'VERSION'];
 const LINE_FEED = new Uint8Array([0x0a]);
 
-export const ls: Command<[string?], { limit?: number; keys?: true; count?: true; rev?: Moment }> = {
+interface ListOptions {
+  readonly limit?: number;
+  readonly keys?: true;
+  readonly folders?: true;
+  readonly count?: true;
+  readonly rev?: Moment;
+}
+
+type Row = Pair | Folder;
+const isFolder = (row: Row): row is Folder => 'count' in row;
+
+export const ls: Command<[string?], ListOptions> = {
   name: 'ls',
   aliases: ['list', 'keys'],
   usage: '[prefix]',
@@ -24,18 +35,21 @@ export const ls: Command<[string?], { limit?: number; keys?: true; count?: true;
   failsFast: true,
   options(parser) {
     parser
+      .option('--folders', 'show one level: a folder stands for all keys below its /')
       .option('--limit <count>', 'show at most this many keys', parseWholeNumber)
       .option('--keys', 'show only the keys')
-      .addOption(new Option('--count', 'show only the number of keys').conflicts('limit'))
+      .addOption(
+        new Option('--count', 'show only the number of keys').conflicts(['limit', 'folders']),
+      )
       .addOption(momentOption('--rev', 'read the keys at this revision or time'));
   },
   async run(invocation, [argument = ''], options) {
-    const { limit = NO_LIMIT, keys = false, count = false, rev = NEWEST_REVISION } = options;
+    const { keys = false, count = false, rev = NEWEST_REVISION } = options;
     const prefix = invocation.key(argument);
     const revision = await resolveMoment(invocation, rev);
     const range = { ...invocation.readOptions(), keysOnly: keys, revision };
     if (count) await reportCount(invocation, prefix, range);
-    else await reportPairs(invocation, prefix, range, limit);
+    else await reportPairs(invocation, prefix, range, options);
     return ExitCode.ok;
   },
 };
@@ -60,21 +74,22 @@ async function reportPairs(
   invocation: Invocation,
   prefix: Uint8Array,
   range: RangeOptions,
-  limit: number,
+  { limit = NO_LIMIT, folders }: ListOptions,
 ): Promise<void> {
   const { print } = invocation;
   const keysOnly = range.keysOnly === true;
-  const asJson = keysOnly ? (pair: Pair) => bytesJson('key', pair.key) : pairJson;
-  const collected: Pair[] = [];
+  const asJson = (row: Row) => rowJson(row, keysOnly);
+  const read = folders ? readLevel : readPages;
+  const collected: Row[] = [];
   let listed = 0;
   let count = 0;
   let revision = 0;
   const nodes = new Set<number>();
-  for await (const page of readPages(await invocation.client(), { prefix }, limit, range)) {
+  for await (const page of read(await invocation.client(), { prefix }, limit, range)) {
     const { pairs } = page;
     // The last page counts the keys from its start to the end of the range.
     count = listed + page.count;
-    listed += pairs.length;
+    for (const row of pairs) listed += isFolder(row) ? row.count : 1;
     revision = page.revision;
     if (page.servedBy !== undefined) nodes.add(page.servedBy);
     if (print.format === 'json') for (const pair of pairs) collected.push(pair);
@@ -82,7 +97,7 @@ async function reportPairs(
     else if (print.format === 'raw')
       for (const pair of pairs) reportRaw(invocation, pair, keysOnly);
     else if (keysOnly) for (const pair of pairs) print.line(formatBytes(pair.key));
-    else if (pairs.length > 0) print.table(COLUMNS, pairs.map(pairRow));
+    else if (pairs.length > 0) print.table(COLUMNS, pairs.map(tableRow));
     if (page.more) await invocation.cli.stdout.flush?.();
   }
   if (print.format === 'json') print.json({ revision, count, pairs: collected.map(asJson) });
@@ -92,12 +107,17 @@ async function reportPairs(
   }
 }
 
-/** Prints the unchanged bytes of the key and of the value, each on its own line. */
-function reportRaw({ print }: Invocation, pair: Pair, keysOnly: boolean): void {
-  print.bytes(pair.key);
+function rowJson(row: Row, keysOnly: boolean): object {
+  if (isFolder(row)) return { ...bytesJson('folder', row.key), count: row.count };
+  return keysOnly ? bytesJson('key', row.key) : pairJson(row);
+}
+
+/** Prints the unchanged bytes of the key and of the value, each on its own line. A folder has an empty value. */
+function reportRaw({ print }: Invocation, row: Row, keysOnly: boolean): void {
+  print.bytes(row.key);
   print.bytes(LINE_FEED);
   if (keysOnly) return;
-  print.bytes(pair.value);
+  if (!isFolder(row)) print.bytes(row.value);
   print.bytes(LINE_FEED);
 }
 
@@ -106,6 +126,8 @@ function formatTotal(listed: number, count: number, revision: number): string {
   return `${formatKeyCount(count)} at rev ${revision}${limitNote}`;
 }
 
-function pairRow({ key, value, modRevision, version }: Pair): readonly string[] {
+function tableRow(row: Row): readonly string[] {
+  if (isFolder(row)) return [formatBytes(row.key), `(${formatKeyCount(row.count)})`, '-', '-'];
+  const { key, value, modRevision, version } = row;
   return [formatBytes(key), formatBytes(value), String(modRevision), String(version)];
 }

@@ -8,6 +8,7 @@ import { Election } from './election.js';
 import { hasCode, RelevoError } from './error.js';
 import { toFullKey } from './full-keys.js';
 import type { Leases } from './leases.js';
+import { Mirror } from './mirror.js';
 import {
   tryAcquire,
   acquire,
@@ -41,6 +42,8 @@ export abstract class Keyspace {
   abstract readonly lease: Leases;
   /** @internal */
   abstract readonly updates: Updates;
+
+  abstract namespace(prefix: Data): Keys;
 
   /**
    * Compare-and-set: writes `value` only if the key is as expected, and resolves with whether it did. `expected` is a
@@ -147,6 +150,15 @@ export abstract class Keyspace {
     options: ReadOptions = {},
   ): Promise<Type | undefined> {
     return (await this.get(key, options))?.json() as Type | undefined;
+  }
+
+  /**
+   * Keeps a live copy of the keys below `prefix` in memory, and resolves when that copy is complete. `timeoutMs` applies to this first
+   * read, whose errors reject the call. `signal` also stops the copy later.
+   */
+  async mirror(this: Keys & Keyspace, prefix: Data, options: CallOptions = {}): Promise<Mirror> {
+    const keys = prefix.length === 0 ? this : this.namespace(prefix);
+    return Mirror.open(keys, this.updates.clientClosed, options);
   }
 
   /**

@@ -228,6 +228,7 @@ export const KEYSPACE_SIGNATURES = {
     options: options<Api.GuardedOptions>({ ...WRITE_FIELDS, lock: LOCK }),
   },
   timeToLive: { key: DATA, options: options<Api.CallOptions>(CALL_FIELDS) },
+  mirror: { prefix: DATA, options: options<Api.CallOptions>(CALL_FIELDS) },
   lock: { name: ANY, workOrOptions: WORK_OR_OPTIONS, options: LOCK_OPTIONS },
   tryLock: { name: ANY, workOrOptions: WORK_OR_OPTIONS, options: LOCK_OPTIONS },
 };

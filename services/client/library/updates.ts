@@ -63,6 +63,10 @@ export class Updates {
     this.#defaultTimeoutMs = defaultTimeoutMs;
   }
 
+  get clientClosed(): AbortSignal {
+    return this.#calls.closed;
+  }
+
   /** These promises resolve when the updates that have begun so far have ended. */
   get pending(): Promise<void>[] {
     return [...this.#queues.values()];

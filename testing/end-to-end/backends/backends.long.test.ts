@@ -7,4 +7,5 @@ import './users.topic.js';
 import './only-etcd.topic.js';
 import './serializable-reads.topic.js';
 import './counter.topic.js';
+import './mirror.topic.js';
 import './large-ranges.topic.js';

@@ -98,6 +98,8 @@ describe('identities', () => {
       const leaders = old.election('boss').observe();
       await leaders.next();
       const lost = once(before.lock.signal, 'abort');
+      await old.put('settings/gone', 'old');
+      const mirror = await old.mirror('settings/');
 
       await cluster.stop('ada');
       await replace();
@@ -117,6 +119,9 @@ describe('identities', () => {
       expect((await old.txn({ compares: [before.lock.isOwner] })).succeeded).toBe(false);
       await old.put('config', 'the old client can go on');
       expect((await leaders.next()).value).toBeNull();
+      await old.put('settings/added', 'new');
+      await until('the mirror has read again', () => mirror.get('added') !== undefined);
+      expect(mirror.toJSON()).toEqual({ added: 'new' });
 
       // As an etcd client continues after its stream has broken.
       const stream = new Watches(cluster.endpoints.join());

@@ -1,0 +1,141 @@
+/** Implements `client.mirror`: it reads the keys, watches from the next revision, and starts over if that watch can't continue. */
+import { EventEmitter } from 'node:events';
+import { hasCode, RelevoError } from './error.js';
+import { pause } from './leases.js';
+import { toDeleteChange, toPutChange } from './results.js';
+import type { CallOptions, Change, Data, Keys, Pair, RangeResult } from './types.js';
+
+/** The pause before the keys are read again is random, because a restore ends the watches of all programs at once. */
+const REREAD_PAUSE_MS_MAX = 500;
+
+/** As text, different binary keys could be equal. */
+const idOf = (key: Data): string => Buffer.from(key).toString('latin1');
+
+/**
+ * A live copy of the keys below a prefix, named without that prefix. It always equals the store at `revision`, so it never shows half of
+ * a transaction. It follows a write after a moment, and keeps its values during an outage and after its end.
+ *
+ * The event `change` comes when the copy has the changes. After a compaction or a restore, these are only the differences. The event
+ * `error` says that the copy has ended for good, as after lost rights. As always in Node, it ends the process if nobody listens.
+ */
+export class Mirror extends EventEmitter<{ change: [changes: readonly Change[]]; error: [Error] }> {
+  readonly #keys: Keys;
+  readonly #pairs: Map<string, Pair>;
+  #revision: number;
+  readonly #stopped = new AbortController();
+
+  /** @internal */
+  static async open(keys: Keys, clientClosed: AbortSignal, options: CallOptions): Promise<Mirror> {
+    const mirror = new Mirror(keys, await keys.range({ all: true }, options));
+    const own = mirror.#stopped.signal;
+    void mirror.#run(options.signal ? AbortSignal.any([own, options.signal]) : own, clientClosed);
+    return mirror;
+  }
+
+  private constructor(keys: Keys, { pairs, revision }: RangeResult) {
+    super();
+    this.#keys = keys;
+    this.#pairs = new Map(pairs.map((pair) => [idOf(pair.key), pair]));
+    this.#revision = revision;
+  }
+
+  /** The revision of the store that the copy shows. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** Returns the value as text, or undefined if the key does not exist. */
+  get(key: Data): string | undefined {
+    return this.#pairs.get(idOf(key))?.text;
+  }
+
+  /** Like `get`, for JSON. Throws a `SyntaxError` if the value is not valid JSON. */
+  getJson(key: Data): unknown {
+    return this.#pairs.get(idOf(key))?.json();
+  }
+
+  /** Returns all pairs, with their bytes and revisions, in the order of their keys. */
+  pairs(): Pair[] {
+    return [...this.#pairs.values()].sort((a, b) => a.key.compare(b.key));
+  }
+
+  /** Returns all keys and values as text. `console.log` shows the same. */
+  toJSON(): Record<string, string> {
+    return Object.fromEntries(this.pairs().map((pair) => [pair.keyText, pair.text]));
+  }
+
+  /** @internal */
+  [Symbol.for('nodejs.util.inspect.custom')](): object {
+    return this.toJSON();
+  }
+
+  /** Stops following the store. So do the option `signal`, and the client's `close`. */
+  stop(): void {
+    this.#stopped.abort();
+  }
+
+  async #run(signal: AbortSignal, clientClosed: AbortSignal): Promise<void> {
+    for (let isCurrent = true; ; isCurrent = false) {
+      try {
+        if (!isCurrent) this.#replace(await this.#keys.range({ all: true }, { signal }));
+        await this.#follow(signal);
+        return;
+      } catch (error) {
+        if (signal.aborted || hasCode(error, 'closed')) return;
+        if (!isTransient(error)) {
+          queueMicrotask(() => this.emit('error', error as Error));
+          return;
+        }
+      }
+      await pause(Math.random() * REREAD_PAUSE_MS_MAX, [signal, clientClosed]);
+    }
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
+    const watcher = this.#keys.watch({ all: true }, { from: this.#revision + 1, signal });
+    const parts: (readonly Change[])[] = [];
+    for await (const { changes, revision, isPartial } of watcher) {
+      parts.push(changes);
+      if (!isPartial) this.#apply(parts.splice(0).flat(), revision);
+    }
+  }
+
+  #replace({ pairs, revision }: RangeResult): void {
+    const missing = new Map(this.#pairs);
+    const changes: Change[] = [];
+    for (const pair of pairs) {
+      const id = idOf(pair.key);
+      // After a restore, equal revisions do not mean equal values.
+      if (missing.get(id)?.value.equals(pair.value)) this.#pairs.set(id, pair);
+      else changes.push(toPutChange(pair, null));
+      missing.delete(id);
+    }
+    for (const { key } of missing.values()) changes.push(toDeleteChange(key, revision, null));
+    this.#apply(changes, revision);
+  }
+
+  #apply(changes: readonly Change[], revision: number): void {
+    const applied = changes.map((change) => this.#applyOne(change));
+    this.#revision = revision;
+    // What a listener throws is the program's own uncaught error, and must not end the copy.
+    if (applied.length > 0) queueMicrotask(() => this.emit('change', applied));
+  }
+
+  /** Returns the change with the pair that it has replaced. */
+  #applyOne(change: Change): Change {
+    const id = idOf(change.key);
+    const previous = this.#pairs.get(id) ?? null;
+    if (change.kind === 'put') {
+      this.#pairs.set(id, change.pair);
+      return toPutChange(change.pair, previous);
+    }
+    this.#pairs.delete(id);
+    return toDeleteChange(change.key, change.revision, previous);
+  }
+}
+
+function isTransient(error: unknown): boolean {
+  if (!(error instanceof RelevoError)) return false;
+  const hasLostHistory = error.code === 'revision-compacted' || error.code === 'cluster-replaced';
+  return hasLostHistory || error.outcome === 'not-done';
+}

@@ -1,44 +1,96 @@
-/** `relevo export` prints keys in the format of keys.txt, which `relevo import` reads. */
+/** `relevo export` prints keys in a format that `relevo import` reads: that of keys.txt, `.env` or JSON. */
+import { Option } from 'commander';
 import { NO_LEASE, ReadableBytes } from '#core/kv/index.js';
+import { decodeUtf8, describeKey } from '../../library/results.js';
 import type { Command } from '../command.js';
-import { ExitCode, UsageError } from '../exit-code.js';
+import { ExitCode, PreconditionFailed, UsageError } from '../exit-code.js';
+import { requireSeparator } from '../formats/entries.js';
+import { formatEnv } from '../formats/env.js';
+import { formatJson } from '../formats/json.js';
+import { EXPORT_END, EXPORT_HEADER } from '../formats/key-text.js';
+import type { Invocation } from '../invocation.js';
 import { momentOption, NEWEST_REVISION, resolveMoment, type Moment } from '../moment.js';
-import { NO_LIMIT, readPages } from '../pages.js';
-import { EXPORT_END, EXPORT_HEADER } from '../undo/key-text.js';
+import { NO_LIMIT, readPages, type Page } from '../pages.js';
 import { formatKeyCount } from '../undo/preview.js';
 
-export const exportKeys: Command<[string?], { rev?: Moment }> = {
+const FORMATS = ['text', 'env', 'json'] as const;
+
+export const exportKeys: Command<[string?], { rev?: Moment; format?: (typeof FORMATS)[number] }> = {
   name: 'export',
   usage: '[prefix]',
-  summary: 'print keys and values as text that you can edit, and that import reads',
+  summary: 'print keys and values as text, .env or JSON, which you can edit and import',
   completes: 'key',
   failsFast: true,
   options(parser) {
-    parser.addOption(momentOption('--rev', 'read the keys at this revision or time'));
+    parser
+      .addOption(
+        new Option('--format <format>', 'env and json leave out the prefix').choices(FORMATS),
+      )
+      .addOption(momentOption('--rev', 'read the keys at this revision or time'));
   },
-  async run(invocation, [argument = ''], { rev = NEWEST_REVISION }) {
-    const { print } = invocation;
-    if (print.isJson) throw new UsageError('export prints only text; for JSON, use ls');
-    const keys = { prefix: invocation.key(argument) };
+  async run(invocation, [argument = ''], { rev = NEWEST_REVISION, format = 'text' }) {
+    const { print, cli } = invocation;
+    if (print.isJson && format !== 'json') throw new UsageError('for JSON, use --format json');
+    const prefix = invocation.key(argument);
+    if (format !== 'text') requireSeparator(prefix);
     const options = { ...invocation.readOptions(), revision: await resolveMoment(invocation, rev) };
-    const text = new ReadableBytes();
-    text.addAscii(`${EXPORT_HEADER}\n`);
-    let leased = 0;
-    for await (const { pairs } of readPages(await invocation.client(), keys, NO_LIMIT, options)) {
-      for (const { key, value, lease } of pairs) text.addLine(key, value, lease !== NO_LEASE);
-      leased += pairs.filter(({ lease }) => lease !== NO_LEASE).length;
-      const lines = Buffer.from(text.take());
-      print.bytes(invocation.cli.stdout.needsAscii === true ? escapeNonAscii(lines) : lines);
-      await invocation.cli.stdout.flush?.();
+    const pages = readPages(await invocation.client(), { prefix }, NO_LIMIT, options);
+    if (format === 'text') {
+      await printText(invocation, pages);
+    } else {
+      // Nothing is printed before all is checked, because an import could not tell that a `.env` is incomplete.
+      const settings = await readSettings(invocation, pages, prefix);
+      const formatAll = format === 'env' ? formatEnv : formatJson;
+      print.bytes(Buffer.from(formatAll(settings, cli.stdout.needsAscii === true)));
     }
-    print.bytes(Buffer.from(`${EXPORT_END}\n`));
-    if (leased > 0)
-      print.note(
-        `The text has ${formatKeyCount(leased)} with a lease only as comments, which import ignores.`,
-      );
     return ExitCode.ok;
   },
 };
+
+/** Returns the values of the permanent keys, by their names without the prefix. */
+async function readSettings(
+  { print }: Invocation,
+  pages: AsyncIterable<Page>,
+  prefix: Uint8Array,
+): Promise<Map<string, string>> {
+  const settings = new Map<string, string>();
+  let total = 0;
+  for await (const { pairs } of pages) {
+    total += pairs.length;
+    for (const { key, value } of pairs.filter(({ lease }) => lease === NO_LEASE)) {
+      const [name, text] = [decodeUtf8(key.subarray(prefix.length)), decodeUtf8(value)];
+      if (name === null || text === null)
+        throw new PreconditionFailed(
+          `${describeKey(key)} or its value is not UTF-8; use --format text`,
+        );
+      settings.set(name, text);
+    }
+  }
+  if (total === 0) print.note('No key has this prefix.');
+  if (total > settings.size)
+    print.note(
+      `Left out: ${formatKeyCount(total - settings.size)} with a time to live or a lease.`,
+    );
+  return settings;
+}
+
+async function printText({ print, cli }: Invocation, pages: AsyncIterable<Page>): Promise<void> {
+  const text = new ReadableBytes();
+  text.addAscii(`${EXPORT_HEADER}\n`);
+  let leased = 0;
+  for await (const { pairs } of pages) {
+    for (const { key, value, lease } of pairs) text.addLine(key, value, lease !== NO_LEASE);
+    leased += pairs.filter(({ lease }) => lease !== NO_LEASE).length;
+    const lines = Buffer.from(text.take());
+    print.bytes(cli.stdout.needsAscii === true ? escapeNonAscii(lines) : lines);
+    await cli.stdout.flush?.();
+  }
+  print.bytes(Buffer.from(`${EXPORT_END}\n`));
+  if (leased > 0)
+    print.note(
+      `The text has ${formatKeyCount(leased)} with a lease only as comments, which import ignores.`,
+    );
+}
 
 function escapeNonAscii(lines: Buffer): Buffer {
   const escape = (byte: string): string => `\\x${byte.charCodeAt(0).toString(16)}`;

@@ -1,38 +1,72 @@
 /** `relevo import` writes the keys of a file to the running cluster. It checks the whole file first. */
+import { Option } from 'commander';
 import type { Command } from '../command.js';
 import { PreconditionFailed, UsageError } from '../exit-code.js';
-import { readImportFile, type FileOptions } from '../undo/import-file.js';
-import { hasLease, planState, planSteps, stepsToCreate } from '../undo/plan.js';
+import { invalid, requireSeparator } from '../formats/entries.js';
+import { IMPORT_FORMATS, readImportFile, type FileOptions } from '../formats/import-file.js';
+import type { Invocation } from '../invocation.js';
+import { hasLease, planState, planSteps, stepsToCreate, type Entry } from '../undo/plan.js';
 import { addPlanOptions, runPlan, type PlanOptions } from '../undo/run-plan.js';
 import { ALL_KEYS, parseScope, type ScopeOptions } from '../undo/scope.js';
 
-export const importKeys: Command<[string], PlanOptions & ScopeOptions & FileOptions> = {
+type ImportOptions = PlanOptions & ScopeOptions & FileOptions & { readonly into?: string };
+
+export const importKeys: Command<[string], ImportOptions> = {
   name: 'import',
   usage: '<file>',
   summary:
-    'write the keys of an export, keys.txt, a backup, or etcdctl get -w json; - is standard input',
+    'write the keys of a .env, JSON or YAML file, an export or a backup; - is standard input',
   options(parser) {
     parser
-      .option('--prefix <prefix>', 'take only the keys that start with this text')
+      .option('--into <prefix>', 'put the keys below this prefix, such as app/')
+      .addOption(
+        new Option('--format <format>', "if the file's name or start does not tell it").choices(
+          IMPORT_FORMATS,
+        ),
+      )
+      .option('--prefix <prefix>', "take only the file's keys with this prefix; --into replaces it")
       .option('--all', 'take all keys; this is the default without --prune')
-      .option('--prune', 'with --prefix or --all: also delete the keys that the file does not have')
+      .option('--prune', 'with --into, --prefix or --all: delete the keys that the file lacks')
       .option('--skip-hash-check', "accept etcd's file member/snap/db, which has no checksum");
     addPlanOptions(parser);
   },
   async run(invocation, [file], options) {
     const named = parseScope(invocation, options);
-    if (options.prune && named === null)
-      throw new UsageError('--prune needs --prefix PREFIX or --all');
-    const scope = named ?? ALL_KEYS;
-    const entries = await readImportFile(invocation, file, scope, options);
+    const move = parseMove(invocation, options);
+    const scope = move === null ? named : { prefix: move.to };
+    if (options.prune && scope === null)
+      throw new UsageError('--prune needs --prefix PREFIX or --all, or --into PREFIX');
+    const read = await readImportFile(invocation, file, named ?? ALL_KEYS, options);
+    const entries = move === null ? read : read.map((entry) => moveEntry(entry, move));
+    if (entries[0]?.key.length === 0) throw invalid(file, 'an empty name needs --into PREFIX');
     // A failed program in a pipe leaves an empty input, for which --prune would delete everything.
     if (entries.every(hasLease))
       throw new PreconditionFailed(
-        'the file has no such key without a lease. Check the file and the prefix',
+        'the file has no such key without a lease. Check the file and the prefix. To write below a prefix, use --into',
       );
     const plan = options.prune
-      ? await planState(invocation, scope, entries)
+      ? await planState(invocation, scope ?? ALL_KEYS, entries)
       : await planSteps(invocation, stepsToCreate(entries), /* overwrite */ true);
     return runPlan(invocation, plan, options);
   },
 };
+
+/** The prefix that the keys have in the file, and the one that they get in the store. */
+interface Move {
+  readonly from: Uint8Array;
+  readonly to: Uint8Array;
+}
+
+function parseMove(invocation: Invocation, { prefix = '', into }: ImportOptions): Move | null {
+  if (into === undefined) return null;
+  const [from, to] = [invocation.key(prefix), invocation.key(into)];
+  // It may be an unset variable, with which --prune would cover all keys.
+  if (to.length === 0) throw new UsageError('the prefix of --into is empty');
+  requireSeparator(from);
+  requireSeparator(to);
+  return { from, to };
+}
+
+function moveEntry(entry: Entry, { from, to }: Move): Entry {
+  return { ...entry, key: Buffer.concat([to, entry.key.subarray(from.length)]) };
+}

@@ -1,8 +1,7 @@
 /** Parses the text of `export` and keys.txt (`core/kv/text/readable-bytes.ts`), and the JSON of `etcdctl get`. */
 import { int64Of } from '#core/protobuf/index.js';
-import { PreconditionFailed } from '../exit-code.js';
-import { formatBytes } from '../output/bytes.js';
-import type { Entry } from './plan.js';
+import type { Entry } from '../undo/plan.js';
+import { decodeBase64, invalid, sortUnique, type LocatedEntry } from './entries.js';
 
 /** The first line of an export. It names no revision and no time, so the file changes only with its keys. */
 export const EXPORT_HEADER = String.raw`# Keys and values for "relevo import". Escapes: \\ \n \r \t \xNN`;
@@ -10,12 +9,6 @@ export const EXPORT_HEADER = String.raw`# Keys and values for "relevo import". E
 export const EXPORT_END = '# end';
 
 const SHORT_ESCAPES: Readonly<Record<string, number>> = { '\\': 0x5c, n: 0x0a, r: 0x0d, t: 0x09 };
-
-/** `location` names the entry in an error, as in `keys.txt, line 3`. */
-type LocatedEntry = Entry & { readonly location: string };
-
-const invalid = (location: string, problem: string): Error =>
-  new PreconditionFailed(`${location}: ${problem}; nothing was changed`);
 
 /**
  * Returns sorted entries. It ignores what editors add: CRLF, and blanks around keys and values.
@@ -35,7 +28,11 @@ export function parseKeyText(bytes: Buffer, name: string, needsEnd = false): Ent
     if (line === '' || line.startsWith('#')) continue;
     const location = `${name}, line ${number}`;
     const at = line.search(/[ \t]=(?:[ \t]|$)/);
-    if (at === -1) throw invalid(location, 'expected KEY = VALUE, with a space on each side of =');
+    if (at === -1)
+      throw invalid(
+        location,
+        'expected KEY = VALUE, with a space on each side of =. For another format, add --format env, json or yaml',
+      );
     const key = decodeEscapes(trimBlanks(line.slice(0, at)), location);
     entries.push({ key, value: decodeEscapes(trimBlanks(line.slice(at + 2)), location), location });
   }
@@ -101,19 +98,4 @@ export function parseEtcdJson(bytes: Buffer, name: string): Entry[] {
     );
   }
   return entries;
-}
-
-function decodeBase64(text: unknown, location: string): Buffer {
-  const bytes = Buffer.from(typeof text === 'string' ? text : '', 'base64');
-  if (bytes.toString('base64') !== text) throw invalid(location, 'its key or value is not base64');
-  return bytes;
-}
-
-function sortUnique(entries: LocatedEntry[]): Entry[] {
-  entries.sort((a, b) => a.key.compare(b.key));
-  return entries.map(({ location, ...entry }, index) => {
-    const previous = entries[index - 1];
-    if (!previous?.key.equals(entry.key)) return entry;
-    throw invalid(location, `the key ${formatBytes(entry.key)} is also in ${previous.location}`);
-  });
 }

@@ -1,0 +1,172 @@
+/** A team's settings go in with `import`, and come out with `export`, `ls` and `watch`. undo.test.ts has the plans of an import. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { sized } from '#testing/jest/size.js';
+import type { RelevoClient } from '../../index.js';
+import { splitWords } from '../prompt/shell-words.js';
+import { TestWorld } from '../testing/test-world.js';
+
+let world: TestWorld;
+let client: RelevoClient;
+
+beforeEach(async () => {
+  world = new TestWorld();
+  client = await world.connect(['memory'], {});
+});
+afterEach(() => world.close());
+
+const run = (line: string) => world.run(...splitWords(line));
+
+function importFile(name: string, text: string | Buffer, options = '') {
+  const path = join(world.planDirectory, name);
+  mkdirSync(world.planDirectory, { recursive: true });
+  writeFileSync(path, text);
+  return world.run('import', path, '--yes', ...splitWords(options));
+}
+
+async function state(prefix = ''): Promise<Record<string, string>> {
+  const { pairs } = await client.range({ prefix });
+  return Object.fromEntries(pairs.map(({ keyText, text }) => [keyText.slice(prefix.length), text]));
+}
+
+const LONG = '12345678901234567890';
+const ALIAS_BOMB = Array.from(
+  { length: 12 },
+  (_, at) => `a${at + 1}: &a${at + 1} [${`*a${at},`.repeat(9)}]`,
+);
+
+test.each([
+  ['.env.local', 'export A=0\nA = "x\\ny" # note\nB=$A\nnoise', { A: 'x\ny', B: '$A' }],
+  [
+    'a.yml',
+    `a: 1.10\nb: {c: 007, 1.0: no}\nd: ${LONG}`,
+    { a: '1.10', 'b/c': '007', 'b/1.0': 'no', d: LONG },
+  ],
+  ['a.yaml', 'a:\nb: ~\nc: {}\nd: |\n  ${X}\n', { a: '', b: '~', c: '{}', d: '${X}\n' }],
+  [
+    'a.yaml',
+    'a: [1.10, 007, no, "1", !!str 2, true, {b: }]',
+    { a: '[1.10,"007","no","1","2",true,{"b":null}]' },
+  ],
+  [
+    'a.yaml',
+    'a: &a {x: 1, y: 2}\nb: {x: 3, <<: *a}',
+    { 'a/x': '1', 'a/y': '2', 'b/x': '3', 'b/y': '2' },
+  ],
+  [
+    'a.json',
+    `{\n\t"count": 1.10,\n\t"b": {"<<": [${LONG}]}\n}`,
+    { count: '1.10', 'b/<<': `[${LONG}]` },
+  ],
+  ['a', '{"header": {"title": "\\ud83d\\ude00\\/"}}', { 'header/title': '😀/' }],
+  [
+    'a',
+    '[\n{"key":"a/","flags":0,"value":""},{"key":"a/b","flags":0,"value":"eA=="}]',
+    { 'a/': '', 'a/b': 'x' },
+  ],
+])('imports %s with %j', async (name, text, expected) => {
+  expect((await importFile(name, text)).exit).toBe(0);
+  expect(await state()).toEqual(expected);
+});
+
+test.each([
+  ['a.yml', 'line 3: the key a/b is also in', 'a/b: 1\na:\n  b: 2'],
+  ['a.yml', 'line 2: the name "a" comes a second time', 'a: {b: 1}\na: {c: 2}'],
+  ['a.yml', 'line 2: a second document', 'a: 1\n---\nb: 2'],
+  ['a.yml', 'line 2: the tag !Ref', 'a: 1\nb: !Ref a'],
+  ['a.yml', 'line 2: a name must be text', 'a: 1\nb: {{ port }}'],
+  ['a.yml', 'line 2: ', 'a: 1\nb: "open'],
+  ['a.yml', 'line 1: *a must name', 'a: &a [*a]'],
+  ['a.yml', 'repeat too much', [`a0: &a0 ${'x'.repeat(999)}`, ...ALIAS_BOMB].join('\n')],
+  ['a.yml', 'expected an object', '- a'],
+  ['a.json', 'line 2: the name "a" comes', '{"a": 1,\n"a": 2}'],
+  ['a.json', 'line 2: invalid JSON', '{"a": 1,\n// note\n"b": 2}'],
+  ['a.json', 'surrogate', '{"a": "\\ud800"}'],
+  ['a.json', 'an empty name', '{"a": 1, "": 2}'],
+  ['a.json', 'item 1: expected', '[{"key": "a", "value": "true"}]'],
+  ['a.env', 'not UTF-8', Buffer.from('A=é', 'latin1')],
+  ['a', 'add --format', 'A=1'],
+])('refuses %s with "%s"', async (name, problem, text) => {
+  const { exit, err } = await importFile(name, text);
+  expect(err).toContain(problem);
+  expect([exit, await state()]).toEqual([2, {}]);
+});
+
+test('--into replaces --prefix and limits --prune, and the offered undo works', async () => {
+  for (const key of ['app/old', 'live/a']) await client.put(key, 1);
+  const options = '--format yaml --prefix live/ --into app/ --prune';
+  const { err } = await importFile('a.json', 'live: {new: 2}\ntest: {new: 3}', options);
+  expect(await state()).toEqual({ 'app/new': '2', 'live/a': '1' });
+  await run(`${err.split(': relevo ').at(-1) ?? ''} --yes`);
+  expect(await state()).toEqual({ 'app/old': '1', 'live/a': '1' });
+});
+
+test.each(["''", 'app'])('--into %s is refused', async (prefix) => {
+  await client.put('apple', 1);
+  const { exit } = await importFile('.env', 'A=1', `--prune --into ${prefix}`);
+  expect([exit, await state()]).toEqual([2, { apple: '1' }]);
+});
+
+const awkward = fc.string({
+  unit: fc.constantFrom(...'\'"`\\n#$ =é\n\r\t\u2028'.split('')),
+  maxLength: 5,
+});
+const anyText = fc.oneof(
+  awkward,
+  fc.string({ unit: 'binary' }),
+  fc.string({ unit: 'binary-ascii' }),
+);
+
+test.each([
+  ['json', anyText, anyText],
+  ['env', fc.stringMatching(/^[\w.-]{1,5}$/), awkward],
+])('random keys survive an export and an import as %s', async (format, name, value) => {
+  let copied = 0;
+  const copy = async (settings: Record<string, string>): Promise<void> => {
+    await client.delete({ prefix: 'from/' });
+    for (const [key, text] of Object.entries(settings)) await client.put(`from/${key}`, text);
+    const { bytes, err } = await run(`export from/ --format ${format}`);
+    if (err.includes("a .env file can't hold the value")) return;
+    world.input = bytes;
+    await run(`import - --format ${format} --into to/ --prune --yes`);
+    expect(await state('to/')).toEqual(settings);
+    copied += 1;
+  };
+  const numRuns = sized(200, 20);
+  await fc.assert(fc.asyncProperty(fc.dictionary(name, value, { minKeys: 1 }), copy), { numRuns });
+  expect(copied).toBeGreaterThan(numRuns / 4);
+});
+
+test.each([
+  ['env', 'z/b', '1', 'the name "z/b"'],
+  ['env', 'z', '\'#"#`#', 'the value of "z"'],
+  ['json', 'z', Buffer.of(0xff), '"app/z"'],
+])('an export as %s refuses %s by name, and prints nothing', async (format, key, value, named) => {
+  await client.put('app/a', 1);
+  await client.put(`app/${key}`, value);
+  const { exit, out, err } = await run(`export app/ --format ${format}`);
+  expect([exit, out, err]).toEqual([2, '', expect.stringContaining(named)]);
+});
+
+test('ls --folders shows one level, also of an earlier revision', async () => {
+  const many = Array.from({ length: 250 }, (_, at) => `k${at}: 1`).join();
+  await importFile('a.yml', `a: 1\nb: {${many}}\né: {c: {d: 1}}`);
+  const { revision } = await client.put('a', 2);
+  const folders = 'b/\t(250 keys)\t-\t-\né/\t(1 key)\t-\t-\n';
+  expect((await run('ls --folders')).out).toBe(`a\t2\t${revision}\t2\n${folders}`);
+  await client.delete({ all: true });
+  const earlier = `--folders --rev ${revision}`;
+  expect((await run(`ls é/ ${earlier} -o ndjson`)).out).toBe('{"folder":"é/c/","count":1}\n');
+  expect((await run(`ls b/ ${earlier} --limit 130`)).out).toBe(
+    (await run(`ls b/ --rev ${revision} --limit 130`)).out,
+  );
+});
+
+test('watch --current begins with the values', async () => {
+  await client.put('a', 1);
+  const watching = run('watch --current --count 1');
+  while (world.node.watches === 0) await new Promise((resolve) => setImmediate(resolve));
+  await client.put('a', 2);
+  expect((await watching).out).toBe('2\tput\ta\t1\n3\tput\ta\t2\n');
+});

@@ -1,4 +1,4 @@
-/** Implements `client.mirror`: it reads the keys, watches from the next revision, and starts over if that watch can't continue. */
+/** Implements `client.mirror`: it opens a watch, reads the keys, applies the later changes, and starts over if that watch can't continue. */
 import { EventEmitter } from 'node:events';
 import { hasCode, RelevoError } from './error.js';
 import { pause } from './leases.js';
@@ -15,7 +15,7 @@ const idOf = (key: Data): string => Buffer.from(key).toString('latin1');
  * A live copy of the keys below a prefix, named without that prefix. It always equals the store at `revision`, so it never shows half of
  * a transaction. It follows a write after a moment, and keeps its values during an outage and after its end.
  *
- * The event `change` comes when the copy has the changes. After a compaction or a restore, these are only the differences. The event
+ * The event `change` comes when the copy has the changes. When it reads all keys again, these are only the differences. The event
  * `error` says that the copy has ended for good, as after lost rights. As always in Node, it ends the process if nobody listens.
  */
 export class Mirror extends EventEmitter<{ change: [changes: readonly Change[]]; error: [Error] }> {
@@ -75,9 +75,8 @@ export class Mirror extends EventEmitter<{ change: [changes: readonly Change[]];
   }
 
   async #run(signal: AbortSignal, clientClosed: AbortSignal): Promise<void> {
-    for (let isCurrent = true; ; isCurrent = false) {
+    for (;;) {
       try {
-        if (!isCurrent) this.#replace(await this.#keys.range({ all: true }, { signal }));
         await this.#follow(signal);
         return;
       } catch (error) {
@@ -91,12 +90,19 @@ export class Mirror extends EventEmitter<{ change: [changes: readonly Change[]];
     }
   }
 
+  /**
+   * A watch notices a replaced cluster only from its first message on, so the keys are read after that message. This repeats the read of
+   * `open`, which can't wait for a watch, because a watch has no timeout.
+   */
   async #follow(signal: AbortSignal): Promise<void> {
-    const watcher = this.#keys.watch({ all: true }, { from: this.#revision + 1, signal });
-    const parts: (readonly Change[])[] = [];
-    for await (const { changes, revision, isPartial } of watcher) {
-      parts.push(changes);
-      if (!isPartial) this.#apply(parts.splice(0).flat(), revision);
+    let hasRead = false;
+    const parts: Change[][] = [];
+    for await (const message of this.#keys.watch({ all: true }, { signal })) {
+      if (!hasRead) this.#replace(await this.#keys.range({ all: true }, { signal }));
+      hasRead = true;
+      parts.push(message.changes.filter(({ revision }) => revision > this.#revision));
+      if (message.isPartial) continue;
+      this.#apply(parts.splice(0).flat(), Math.max(this.#revision, message.revision));
     }
   }
 

@@ -109,6 +109,7 @@ export async function* readLevel(
   options: RangeOptions,
 ): AsyncGenerator<Omit<Page, 'pairs'> & { readonly pairs: readonly (Pair | Folder)[] }> {
   let revision = options.revision ?? NEWEST_REVISION;
+  let servedBy = 0;
   // One zero byte is both the smallest key, and the mark for a range without an end.
   const toBytes = (key: string | null): Buffer =>
     Buffer.from(key === null || key === '' ? '\0' : key, 'latin1');
@@ -117,6 +118,7 @@ export async function* readLevel(
     const range = { key: toBytes(query.from), end: toBytes(query.to) };
     const { pairs, ...result } = await client.range(range, { ...options, ...view, revision });
     if (revision === NEWEST_REVISION) revision = result.revision;
+    servedBy = result.servedBy;
     return { ...result, pairs: pairs.map(({ key }) => ({ key: key.toString('latin1') })) };
   };
   const prefix = Buffer.from(keys.prefix).toString('latin1');
@@ -135,7 +137,13 @@ export async function* readLevel(
       const signal = options.signal && AbortSignal.any([options.signal]);
       return (await client.range({ key }, { ...options, revision, signal })).pairs;
     });
-    yield { pairs: (await Promise.all(rows)).flat(), count, revision, more: next !== null };
+    yield {
+      pairs: (await Promise.all(rows)).flat(),
+      count,
+      revision,
+      servedBy,
+      more: next !== null,
+    };
     remaining -= rows.length;
     start = next;
   }

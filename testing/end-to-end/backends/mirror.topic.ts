@@ -14,10 +14,11 @@ async function expectEqualToStore(mirror: Mirror, writer: Relevo): Promise<void>
   expect(mirror.pairs()).toEqual(pairs);
 }
 
+/** Returns the first changes that the mirror reports after the compaction. */
 async function expectSurvival(
   proxy: { readonly address: string; readonly process: ClusterProcess } | undefined,
   killLeader: () => Promise<unknown> | undefined,
-): Promise<void> {
+): Promise<string> {
   if (proxy === undefined) throw new Error('there is no proxy');
   const { connect } = backendAt(proxy.address);
   const relay = await openRelay(proxy.address);
@@ -44,8 +45,9 @@ async function expectSurvival(
   const changed = once(mirror, 'change');
   const reopened = await Relay.open(proxy.address, Number(relay.address.split(':')[1]));
   afterTest(() => reopened.close());
-  await changed;
+  const reported = String(await changed);
   await expectEqualToStore(mirror, laterWriter);
+  return reported;
 }
 
 describe('a mirror follows a failover, a restart of the proxy, and a compaction', () => {
@@ -53,13 +55,16 @@ describe('a mirror follows a failover, a restart of the proxy, and a compaction'
     test('with three members', async () => {
       const etcd = await sharedEtcd();
       const leader = etcd.members[await leaderAmong(etcd.addresses)];
-      await expectSurvival(await spawnProxy(etcd), () => leader?.kill());
+      const reported = await expectSurvival(await spawnProxy(etcd), () => leader?.kill());
+      // These are the differences. A watch would give all three writes.
+      expect(reported).toBe('put changed,delete deleted');
     });
   });
 
   test("on Relevo's nodes", async () => {
     const { cluster } = await sharedCluster();
     const leader = await leaderOf(cluster);
+    // A node holds recent changes beyond a compaction, so here the watch may simply continue.
     await expectSurvival(cluster.proxies[0], () => cluster.kill(leader));
   });
 });

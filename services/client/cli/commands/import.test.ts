@@ -84,7 +84,7 @@ test.each([
   ['a.json', 'line 2: invalid JSON', '{"a": 1,\n// note\n"b": 2}'],
   ['a.json', 'surrogate', '{"a": "\\ud800"}'],
   ['a.json', 'an empty name', '{"a": 1, "": 2}'],
-  ['a.json', 'item 1: expected', '[{"key": "a", "value": "true"}]'],
+  ['a.json', 'add --format consul', '[{"key": "a", "value": "true"}]'],
   ['a.env', 'not UTF-8', Buffer.from('A=é', 'latin1')],
   ['a', 'add --format', 'A=1'],
 ])('refuses %s with "%s"', async (name, problem, text) => {

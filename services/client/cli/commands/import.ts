@@ -35,21 +35,24 @@ export const importKeys: Command<[string], ImportOptions> = {
     const move = parseMove(invocation, options);
     const scope = move === null ? named : { prefix: move.to };
     if (options.prune && scope === null)
-      throw new UsageError('--prune needs --prefix PREFIX or --all, or --into PREFIX');
+      throw new UsageError('--prune needs --into PREFIX, --prefix PREFIX or --all');
     const read = await readImportFile(invocation, file, named ?? ALL_KEYS, options);
     const entries = move === null ? read : read.map((entry) => moveEntry(entry, move));
     if (entries[0]?.key.length === 0) throw invalid(file, 'an empty name needs --into PREFIX');
     // A failed program in a pipe leaves an empty input, for which --prune would delete everything.
-    if (entries.every(hasLease))
-      throw new PreconditionFailed(
-        'the file has no such key without a lease. Check the file and the prefix. To write below a prefix, use --into',
-      );
+    if (entries.every(hasLease)) throw new PreconditionFailed(explainNoKeys(entries, options));
     const plan = options.prune
       ? await planState(invocation, scope ?? ALL_KEYS, entries)
       : await planSteps(invocation, stepsToCreate(entries), /* overwrite */ true);
     return runPlan(invocation, plan, options);
   },
 };
+
+function explainNoKeys(entries: readonly Entry[], { prefix }: ImportOptions): string {
+  if (entries.length > 0) return 'all these keys have a lease, and import leaves such keys alone';
+  if (prefix === undefined) return 'the file has no keys; nothing was changed';
+  return 'the file has no such key. --prefix selects keys of the file, and --into says where they go';
+}
 
 /** The prefix that the keys have in the file, and the one that they get in the store. */
 interface Move {

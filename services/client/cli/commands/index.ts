@@ -83,8 +83,8 @@ export const GROUPS: readonly CommandGroup[] = [
     rows: [
       [undo, '', 'undo wrong writes, or bring back deleted keys'],
       [history, 'city', 'show what changed, when, and who did it'],
-      [exportKeys, 'app/', 'print keys as text that you can edit'],
-      [importKeys, 'FILE', 'write the keys of such a text'],
+      [exportKeys, 'app/', 'print keys as text, .env or JSON'],
+      [importKeys, 'FILE', 'write the keys of such a file, or of YAML'],
     ],
   },
   {

@@ -243,7 +243,7 @@ test.each([
   await write('a=1');
   world.input = Buffer.from(input);
   const { exit, err } = await run(line);
-  expect(err).toMatch(/empty|has no such key/);
+  expect(err).toMatch(/empty|has no (such )?key/);
   expect([exit, await state()]).toEqual([2, 'a=1']);
 });
 

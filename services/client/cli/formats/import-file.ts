@@ -86,7 +86,14 @@ function detectFormat(name: string, head: string): Format {
   if (named === 'yaml' || named === 'yml') return 'yaml';
   const start = head.replace(/\s/g, '');
   if (ETCDCTL_START.test(start)) return 'etcdctl';
-  if (/^\[[{\]]/.test(start)) return 'consul';
+  if (start.startsWith('[{')) {
+    if (start.includes('"flags":')) return 'consul';
+    // The values of some other list may only look like base64.
+    throw invalid(
+      name,
+      'it is a list. If it has the format of consul kv export, add --format consul',
+    );
+  }
   return named === 'json' || /^\{["}]/.test(start) ? 'json' : 'text';
 }
 

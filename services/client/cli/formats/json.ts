@@ -21,10 +21,9 @@ export function parseConsul(text: string, name: string): Entry[] {
   return sortUnique(
     pairs.map((pair: Record<string, unknown> | null, index) => {
       const location = `${name}, item ${index + 1}`;
-      const { key, value, flags } = pair ?? {};
-      // Without the flags, this may be some other list, whose values only look like base64.
-      if (typeof key !== 'string' || typeof flags !== 'number' || value === undefined)
-        throw invalid(location, 'expected "key", "flags" and "value", as from consul kv export');
+      const { key, value } = pair ?? {};
+      if (typeof key !== 'string' || value === undefined)
+        throw invalid(location, 'expected "key" and "value", as from consul kv export');
       return { key: Buffer.from(key), value: decodeBase64(value ?? '', location), location };
     }),
   );

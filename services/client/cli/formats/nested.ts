@@ -39,7 +39,10 @@ class NestedFile {
     });
     const [error] = this.#document.errors;
     if (error !== undefined) {
-      const problem = error.code === 'MULTIPLE_DOCS' ? 'a second document begins' : error.message;
+      const problem =
+        error.code === 'MULTIPLE_DOCS'
+          ? 'a second document begins; split the file here, and import each part'
+          : error.message;
       throw invalid(this.#locate(error.pos[0]), escapeControl(problem));
     }
     this.#checkTagsAndAliases();

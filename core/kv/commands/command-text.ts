@@ -169,5 +169,6 @@ function decodeSessionFields(json: JsonObject, operation: WriteOperation): Write
   if (sequence === 0) throw new Malformed('has "seq" 0; sequence numbers begin at 1');
   const lowestAwaited = readCount(json, 'low');
   const write = { kind: 'write', session, sequence, lowestAwaited, operation } as const;
-  return json['sum'] === undefined ? write : { ...write, sum: readCount(json, 'sum') };
+  // V8 is slow to add fields to the result of a spread.
+  return json['sum'] === undefined ? write : Object.assign(write, { sum: readCount(json, 'sum') });
 }

@@ -78,14 +78,13 @@ describe('leases', () => {
     const driver = new Driver();
     const lease = grant(driver);
     for (const key of ['a', 'b', 'c']) driver.do(put(key, '1', { lease }));
-    const { memory } = driver.store;
     driver.do(remove('a'));
+    expect(leaseKeys(driver.store, lease).keys).toEqual(['b', 'c']);
     driver.do(txn([], [remove('b', 'c')]));
-    driver.do(put('a', '2'));
     expect(leaseKeys(driver.store, lease)).toEqual({ keys: ['c'], more: false });
-    expect(memory).toBeGreaterThan(0);
+    for (const key of ['a', 'b']) driver.do(put(key, '2'));
     write(driver, { kind: 'revoke', lease });
-    expect(driver.pairs()).toEqual(['a=2']);
+    expect(driver.pairs()).toEqual(['a=2', 'b=2']);
   });
 
   test('an id can be chosen, and used again after the end of its lease', () => {

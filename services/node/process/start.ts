@@ -196,7 +196,7 @@ async function startLocked(
   term = () => replica.raft.term;
   names = { get: (node) => replica.nameOf(node) ?? `node ${node}` };
 
-  const keysFile = new KeysFile(config.dataDirectory, clientAddress(config), replica, lock, log);
+  const keysFile = new KeysFile(config.dataDirectory, replica, lock, log);
   const peersConfig = { ...config, incarnation };
   const peers: Peers = new Peers(servers.peers, peersConfig, replica, {
     identity: identities.peerClient,
@@ -281,12 +281,6 @@ function logStart(
     const message = `rejoins as follower · to make it the leader again, type "transfer ${config.name}" in the client`;
     log('info', 'rejoins-as-follower', { message });
   }
-}
-
-/** Prefers the address in NODES, because HOST may be 0.0.0.0. */
-function clientAddress(config: NodeConfig): string {
-  const { host, port } = config.nodes.find(({ id }) => id === config.nodeId) ?? config;
-  return endpointText(host, port);
 }
 
 /** `later` returns the parts that are created after the replica. */

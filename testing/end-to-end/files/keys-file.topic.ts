@@ -76,8 +76,8 @@ describe('keys.txt and inspect', () => {
     expect((await run('ls', 'app/', '--keys')).out).toBe('app/colour\n');
   });
 
-  test('a file that is too large to keep fresh names a command, which prints the current keys', async () => {
-    const { cluster, connect } = await ownCluster(ONE_NODE);
+  test('a file that is too large to keep fresh names no node, but commands that show and compare the keys', async () => {
+    const { cluster, connect, relevo: run } = await ownCluster(ONE_NODE);
     const ada = cluster.node('ada');
     const client = await connect();
     const keys = Array.from({ length: 20 }, (_, at) => `large/${10 + at}`);
@@ -85,8 +85,13 @@ describe('keys.txt and inspect', () => {
     for (const key of keys) await client.put(key, value);
     await until('keys.txt says that it is outdated', () => textOf(ada).startsWith('# outdated '));
 
-    const words = /^# relevo (.*)\n$/m.exec(textOf(ada))?.[1]?.split(' ') ?? [];
-    const out = await outputOf(relevo(words));
+    const text = textOf(ada);
+    const [list = [], compare = []] = [...text.matchAll(/run: relevo (.*)/g)].map((match) =>
+      match[1]?.split(' '),
+    );
+    expect(text.includes(ada.address)).toBe(false);
+    expect(await outputOf(run(...compare))).toContain('SHA256');
+    const out = await outputOf(run(...list));
 
     const rows = out.split('\n').map((line) => line.split('\t'));
     expect(rows.filter((row) => row[1] === value).map(([key]) => key)).toEqual(keys);

@@ -27,7 +27,7 @@ afterEach(async () => {
 
 function begin(store: Store, where = directory): { store: Store } {
   const source = { store, raft: { commitIndex: 0, leader: null } };
-  file = new KeysFile(where, 'ada:6787', source, PERMANENT_CLAIM, (_, event, data) => {
+  file = new KeysFile(where, source, PERMANENT_CLAIM, (_, event, data) => {
     logged.push(`${event}: ${JSON.stringify(data)}`);
   });
   file.update(performance.now());
@@ -104,7 +104,7 @@ test.each([
   ['foreign text\n'.repeat(100), '# outdated 0\n'],
   [null, '# outdated 0\n'],
 ])(
-  'a file that the budget cannot pay for says so, once, and names the command (%#)',
+  'a file that the budget cannot pay for says so, once, and names the commands (%#)',
   async (old, marked) => {
     class LargerThanTheBudget extends Store {
       override get pairBytes(): number {
@@ -119,7 +119,7 @@ test.each([
 
     expect(readFileSync(path, 'utf8').split(/# This file may be outdated.*\n/)).toEqual([
       marked,
-      '# relevo ls --node ada:6787 --consistency stale\n',
+      expect.stringMatching(/^#.*: relevo ls\n#.*: relevo inspect --cluster\n$/),
     ]);
   },
 );

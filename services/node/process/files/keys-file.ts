@@ -14,7 +14,6 @@ import { FILE_MODE } from '#runtime/config/index.js';
 import type { DirectoryClaim } from '#runtime/lifecycle/index.js';
 import type { Log } from '#runtime/telemetry/index.js';
 import { replaceFile } from '#runtime/lifecycle/replace-file.js';
-import { shellQuote } from '#core/text/shell-quote.js';
 import { bytesNeeded, KeysFileSchedule } from '../../keys-file-schedule.js';
 import { spareBytes } from './free-space.js';
 import { isUnchanged, statOrUndefined } from './guarded-file.js';
@@ -29,6 +28,12 @@ const UNSYNCED_BYTES_MAX = 2 * 1024 * 1024;
 const CURRENT_HEADER = '# revision ';
 const OUTDATED_HEADER = '# outdated ';
 
+/** The notice names no node, so that the files of one revision have the same checksum on all nodes. */
+const OUTDATED_NOTICE =
+  '# This file may be outdated: a node writes a large one rarely, to spare the disk.\n' +
+  '# For the current keys, run: relevo ls\n' +
+  '# Another node may show another revision. To compare the nodes, run: relevo inspect --cluster\n';
+
 export interface KeysSource {
   /** The current state. A new `Store` replaces this object when the leader's snapshot is installed. */
   readonly store: Store;
@@ -38,7 +43,6 @@ export interface KeysSource {
 export class KeysFile {
   readonly #directory: string;
   readonly #path: string;
-  readonly #address: string;
   readonly #source: KeysSource;
   readonly #claim: DirectoryClaim;
   readonly #log: Log;
@@ -53,17 +57,9 @@ export class KeysFile {
    */
   #lastStats: Stats | undefined;
 
-  /** `address` is the `host:port` at which clients reach this node. */
-  constructor(
-    directory: string,
-    address: string,
-    source: KeysSource,
-    claim: DirectoryClaim,
-    log: Log,
-  ) {
+  constructor(directory: string, source: KeysSource, claim: DirectoryClaim, log: Log) {
     this.#directory = directory;
     this.#path = join(directory, KEYS);
-    this.#address = address;
     this.#source = source;
     this.#claim = claim;
     this.#log = log;
@@ -111,23 +107,20 @@ export class KeysFile {
     await this.#writing;
   }
 
-  /** Changes the first line, and appends the command that shows the current keys. A file without our header is replaced. */
+  /** Changes the first line, and appends the notice. A file without our header is replaced. */
   async #markOutdated(store: Store): Promise<void> {
     await this.#assertFreeSpace(store, 0);
     await this.#claim.waitUntilValid();
-    const notice =
-      '# This file may be outdated: a node writes a large one rarely, to spare the disk. For the current keys, run:\n' +
-      `# relevo ls --node ${shellQuote(this.#address)} --consistency stale\n`;
     const file = await open(this.#path, constants.O_RDWR | constants.O_CREAT, FILE_MODE);
     try {
       const { buffer } = await file.read({ buffer: Buffer.alloc(CURRENT_HEADER.length) });
       const header = buffer.toString();
       if (header === CURRENT_HEADER) {
-        await file.write(notice, (await file.stat()).size);
+        await file.write(OUTDATED_NOTICE, (await file.stat()).size);
         await file.write(OUTDATED_HEADER, 0);
       } else if (header !== OUTDATED_HEADER) {
         await file.truncate();
-        await file.write(`${OUTDATED_HEADER}0\n${notice}`, 0);
+        await file.write(`${OUTDATED_HEADER}0\n${OUTDATED_NOTICE}`, 0);
       }
     } finally {
       await file.close();

@@ -15,7 +15,8 @@ import { t } from '../texts/translations.js';
 import { isStandalone } from './assets.js';
 import type { LessonSource } from './lessons.js';
 import { compressLink } from './link.js';
-import { forkHere, goLive, currentPlayground, seek, syncSpeed } from './playback.js';
+import { toPresent } from './playback-state.js';
+import { forkHere, goLive, currentPlayground, seek, setPlayback } from './playback.js';
 import {
   calls,
   cursor,
@@ -23,10 +24,10 @@ import {
   hasLive,
   isDisconnected,
   isOverEtcd,
-  isPlaying,
   isTrafficOn,
   sourceKind,
   lesson,
+  playback,
   PLAYGROUND_SPEED,
   readOnlyReason,
   selectedNode,
@@ -34,7 +35,6 @@ import {
   silentMs,
   source,
   sourceError,
-  speed,
   STANDARD_START,
   timeline,
   TOKEN_KEY,
@@ -54,7 +54,7 @@ const events: SourceEvents = {
     batch(() => {
       timeline.clear();
       calls.value = [];
-      cursor.value = null;
+      playback.value = toPresent(playback.value);
       timelineVersion.value += 1;
     });
   },
@@ -81,7 +81,7 @@ const events: SourceEvents = {
     playStep(0);
   },
   stepEnded() {
-    isPlaying.value = false;
+    playback.value = { ...playback.value, isPlaying: false };
   },
 };
 
@@ -91,10 +91,8 @@ export function playStep(stepIndex: number): void {
   const step = current?.steps[stepIndex];
   if (current === null || step === undefined) return;
   lesson.value = { ...current, stepIndex };
-  cursor.value = null;
   currentPlayground()?.playTo(step.began, step.ended);
-  isPlaying.value = true;
-  syncSpeed();
+  setPlayback(toPresent(playback.value, true));
 }
 
 /** Opens a lesson. If it is about a Raft rule, it starts with that rule off by default, to show what goes wrong. */
@@ -117,16 +115,15 @@ export function leaveLesson(): void {
 function switchSource(next: Source): void {
   batch(() => {
     leaveLesson();
-    if (next.kind !== sourceKind.value)
-      speed.value = next.kind === 'playground' ? PLAYGROUND_SPEED : 1;
+    const present = toPresent(playback.value, true);
+    const standardSpeed = next.kind === 'playground' ? PLAYGROUND_SPEED : 1;
+    const speed = next.kind === sourceKind.value ? present.speed : standardSpeed;
     source.value = next;
     isTrafficOn.value = false;
-    cursor.value = null;
     sourceError.value = null;
     silentMs.value = null;
-    isPlaying.value = true;
+    setPlayback({ ...present, speed });
   });
-  syncSpeed();
 }
 
 /** Sets `hasLive` if a proxy answers, so that the header can offer its cluster. */

@@ -5,6 +5,14 @@
 import type { Playable } from '../sources/source.js';
 import { t } from '../texts/translations.js';
 import { isElectionLine } from './elections.js';
+import {
+  roundSpeedUp,
+  SPEEDS,
+  toPast,
+  toPresent,
+  toReplay,
+  type Playback,
+} from './playback-state.js';
 import { slowMotionFactor } from './slow-motion.js';
 import {
   cursor,
@@ -12,21 +20,15 @@ import {
   isPlaying,
   sourceKind,
   feed,
+  playback,
   showToast,
   source,
   speed,
-  SPEEDS,
   timeline,
 } from './store.js';
 
 /** Besides elections, `shiftEvent` stops at these kinds of events. */
 const STOP_KINDS = new Set(['action', 'call', 'process']);
-
-/** A replay takes about this long, and shows this share of its period before and after it. */
-const REPLAY = { ms: 5_000, margin: 0.3 };
-
-/** Where the running replay ends, and the speed from before it. */
-let replaying: { readonly endMs: number; readonly speed: number } | null = null;
 
 export function currentPlayground(): Playable | null {
   const current = source.value;
@@ -42,8 +44,9 @@ export async function forkHere(): Promise<void> {
   showToast(t('continuing from this moment'));
 }
 
-/** Sends the current speed to the playground, or pauses it. */
-export function syncSpeed(): void {
+/** Sets the state, and sends its speed to the playground. The playground runs only while the present plays. */
+export function setPlayback(next: Playback): void {
+  playback.value = next;
   currentPlayground()?.play(isPlaying.value && cursor.value === null ? speed.value : 0);
 }
 
@@ -54,9 +57,8 @@ export function togglePlay(): void {
   if (cursor.value === null && sourceKind.value === 'live') seek(newest?.status.atMs ?? 0);
   else {
     if (cursor.value === null && sourceKind.value === 'recording') seek(oldest?.status.atMs ?? 0);
-    isPlaying.value = !isPlaying.value;
+    setPlayback({ ...playback.value, isPlaying: !isPlaying.value });
   }
-  syncSpeed();
 }
 
 /** The travel time of the fastest message in flight, or Infinity. The nodes' regular state reports do not count. */
@@ -68,30 +70,22 @@ function shortestTravelMs(): number {
 
 /** Advances the selected time during playback of the past. `ms` is the real time that has passed. */
 export function advanceCursor(ms: number): void {
-  if (cursor.value === null || !isPlaying.value) return;
-  const next = cursor.value + ms * speed.value * slowMotionFactor(speed.value, shortestTravelMs());
-  if (next < (replaying?.endMs ?? timeline.frames.at(-1)?.status.atMs ?? 0)) cursor.value = next;
+  const state = playback.value;
+  if (state.shows === 'present' || !state.isPlaying) return;
+  const cursorMs =
+    state.cursorMs + ms * state.speed * slowMotionFactor(state.speed, shortestTravelMs());
+  const endMs = state.shows === 'replay' ? state.endMs : (timeline.frames.at(-1)?.status.atMs ?? 0);
+  if (cursorMs < endMs) playback.value = { ...state, cursorMs };
   else goLive();
 }
 
 /** Plays a period of the past in slow motion, and then returns to the present. */
 export function replay(fromMs: number, toMs: number): void {
-  const marginMs = REPLAY.margin * (toMs - fromMs);
-  seek(fromMs - marginMs);
-  replaying = { endMs: toMs + marginMs, speed: speed.value };
-  isPlaying.value = true;
-  setSpeed((toMs - fromMs) / REPLAY.ms);
-}
-
-function endReplay(): void {
-  const before = replaying;
-  replaying = null;
-  if (before !== null) setSpeed(before.speed);
+  setPlayback(toReplay(playback.value, fromMs, toMs));
 }
 
 export function setSpeed(next: number): void {
-  speed.value = SPEEDS.find((each) => each >= next) ?? 1;
-  syncSpeed();
+  setPlayback({ ...playback.value, speed: roundSpeedUp(next) });
 }
 
 export function shiftSpeed(by: number): void {
@@ -101,10 +95,8 @@ export function shiftSpeed(by: number): void {
 
 /** Leaves the past, and follows the newest frame again. */
 export function goLive(): void {
-  cursor.value = null;
-  endReplay();
-  if (sourceKind.value !== 'playground') isPlaying.value = sourceKind.value === 'live';
-  syncSpeed();
+  const kind = sourceKind.value;
+  setPlayback(toPresent(playback.value, kind === 'playground' ? isPlaying.value : kind === 'live'));
 }
 
 /** Moves by frames and election events. Past the newest frame, it goes live or runs the playground's next event. */
@@ -132,8 +124,5 @@ export function shiftEvent(by: -1 | 1): void {
 
 /** Pauses, and shows the state at this time. */
 export function seek(atMs: number): void {
-  isPlaying.value = false;
-  cursor.value = atMs;
-  endReplay();
-  syncSpeed();
+  setPlayback(toPast(playback.value, atMs));
 }

@@ -6,8 +6,8 @@ import { isStandalone } from './assets.js';
 import { detectLiveCluster, openLive, openPlayground } from './commands.js';
 import { openLessonLink } from './lesson-sharing.js';
 import { decompressLink } from './link.js';
-import { syncSpeed } from './playback.js';
-import { isPlaying, STANDARD_START, TOKEN_KEY } from './store.js';
+import { setPlayback } from './playback.js';
+import { playback, STANDARD_START, TOKEN_KEY } from './store.js';
 
 /**
  * `#s=` opens a playground at a certain moment, and `#lesson=` a lesson. Otherwise this opens the running cluster, or
@@ -28,8 +28,7 @@ export async function openFromUrl(): Promise<void> {
   }
   // If the link is damaged, the error text takes its place. The worker then reports an invalid link.
   openPlayground({ link: await decompressLink(script ?? '').catch(String) });
-  isPlaying.value = false;
-  syncSpeed();
+  setPlayback({ ...playback.value, isPlaying: false });
 }
 
 /** Keeps the token for this tab, and removes it from the URL, which the user may share. */

@@ -12,12 +12,12 @@ import { t } from '../texts/translations.js';
 import { consistentView, findLeader, isSimulated, REPORT_AGE_MS_MAX } from './consistent-view.js';
 import { statusAt } from './elections.js';
 import { findCell, type CellState } from './log-columns.js';
+import type { Playback } from './playback-state.js';
 import { Timeline } from './timeline.js';
 import { markUnknown } from './unknown-status.js';
 
 export type View = 'cluster' | 'data' | 'metrics' | 'lessons';
 
-export const SPEEDS = [0.02, 0.05, 0.1, 0.25, 0.5, 1, 2, 5] as const;
 /** This speed is slow enough to see the messages between nodes. */
 export const PLAYGROUND_SPEED = 0.5;
 export const STANDARD_START: Start = { seed: 7, nodes: 3 };
@@ -29,10 +29,17 @@ export const timeline = new Timeline();
 export const source = signal<Source | null>(null);
 export const sourceKind = computed(() => source.value?.kind ?? null);
 export const timelineVersion = signal(0);
+export const playback = signal<Playback>({
+  shows: 'present',
+  isPlaying: true,
+  speed: PLAYGROUND_SPEED,
+});
 /** The selected time in the past, in ms on the source's clock. While it is null, the newest frame is shown. */
-export const cursor = signal<number | null>(null);
-export const isPlaying = signal(true);
-export const speed = signal<(typeof SPEEDS)[number]>(PLAYGROUND_SPEED);
+export const cursor = computed(() =>
+  playback.value.shows === 'present' ? null : playback.value.cursorMs,
+);
+export const isPlaying = computed(() => playback.value.isPlaying);
+export const speed = computed(() => playback.value.speed);
 export const sourceError = signal<string | null>(null);
 /** For how many ms the running cluster has been silent, or null while it sends data. */
 export const silentMs = signal<number | null>(null);

@@ -5,6 +5,7 @@
 import { computed } from '@preact/signals';
 import { NO_NODE } from '../../sources/source.js';
 import { forkHere, goLive, seek, setSpeed, shiftCursor, togglePlay } from '../../state/playback.js';
+import { SPEEDS } from '../../state/playback-state.js';
 import {
   cursor,
   feed,
@@ -16,7 +17,6 @@ import {
   nodeName,
   periods,
   speed,
-  SPEEDS,
 } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { formatTime } from '../formats.js';

@@ -387,6 +387,12 @@ describe('a proxy in front of one real node', () => {
     expect(String(failure)).toMatch(/PROXY_PORT/);
   });
 
+  test('the log has an address at which the dashboard answers', async () => {
+    const message = String(logged.find(({ event }) => event === 'listening')?.data['message']);
+    const [, address = ''] = /dashboard at (\S+)/.exec(message) ?? [];
+    expect((await fetch(`${address}api/about`)).status).toBe(200);
+  });
+
   test('a busy HTTP port stops a proxy only if the user has chosen it', async () => {
     const beside = { ...config, port: 0 };
     await expect(startProxy(beside, quiet)).rejects.toThrow(/PROXY_HTTP_PORT\) is in use/);

@@ -70,6 +70,7 @@ import { DashboardTransport } from './dashboard-transport.js';
 import { addProxyMetrics } from './proxy-metrics.js';
 import { DashboardServer } from '#dashboard/server/server.js';
 import { describeRouterReport } from '../events/report-text.js';
+import { StartFilter } from '../events/start-filter.js';
 import { Router, type RouterRules } from '../router.js';
 import {
   ROUTER_DEFAULTS,
@@ -146,6 +147,7 @@ export class RunningProxy {
    * the nodes.
    */
   #term: number | undefined;
+  readonly #startFilter = new StartFilter(performance.now());
   #isStopping = false;
   #stopWatchingReadiness: () => void = () => undefined;
 
@@ -224,7 +226,7 @@ export class RunningProxy {
       (reason) => this.#setServing(reason === null),
     );
     this.#log('info', 'listening', {
-      message: `is listening at ${endpointText(host, this.port)} · dashboard at port ${this.httpPort} · pid ${process.pid}`,
+      message: `is listening at ${endpointText(host, this.port)} · dashboard at ${this.#dashboardAddress()} · pid ${process.pid}`,
       host,
       port: this.port,
       httpPort: this.httpPort,
@@ -308,6 +310,16 @@ export class RunningProxy {
     }
   }
 
+  /** The token is a secret, so the log has only its name. */
+  #dashboardAddress(): string {
+    const { host, plaintext, dashboardToken } = this.#config;
+    const hasTls = chooseHttpIdentity(this.#tlsIdentities.server, host, plaintext) !== undefined;
+    // The dashboard refuses the name of this machine, unless DASHBOARD_HOSTS lists it.
+    const isWildcard = host === '0.0.0.0' || host === '::';
+    const url = `${hasTls ? 'https' : 'http'}://${endpointText(isWildcard ? '127.0.0.1' : host, this.httpPort)}/`;
+    return dashboardToken === null ? url : `${url} (it needs DASHBOARD_TOKEN)`;
+  }
+
   #createServer(): GrpcServer {
     const { port, requestBytesMax } = this.#config;
     const channelOptions = { ...clientPortOptions(requestBytesMax), ...PROXY_KEEPALIVE };
@@ -363,14 +375,12 @@ export class RunningProxy {
   #onReport(report: RouterReport): void {
     this.#cutOff.follow(report);
     if ('term' in report) this.#term = report.term;
-    // It is normal for a proxy to start before its nodes. The back end warns about real connection problems.
-    const hasSeenLeader = this.#term !== undefined;
-    if (report.type === 'cut-off' && report.reason !== 'no-leader' && !hasSeenLeader) return;
-    // At the start, a follower may answer before its leader, whose name is not known then.
-    if (report.type === 'through-follower' && this.#backend.reportedName(report.leader) === '')
-      return;
+    const treatment = this.#startFilter.classify(report, performance.now());
+    if (treatment === 'hide') return;
     const event = describeRouterReport(report);
-    logEvent(this.#log, event, { get: this.#nodeName });
+    const log: Log =
+      treatment === 'show' ? this.#log : (_level, ...line) => this.#log('info', ...line);
+    logEvent(log, event, { get: this.#nodeName });
     this.#dashboard.addProxyEvent(event);
   }
 

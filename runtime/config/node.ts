@@ -67,6 +67,8 @@ export interface NodeConfig extends NodeValues, NodeLimits {
   readonly name: string;
   /** NODES in its canonical form: `id=host:port` entries, sorted by id and separated by commas. */
   readonly nodeList: string;
+  /** True if the user has not set NODES, and the list is that of the cluster that `npm start` has left in the directory. */
+  readonly hasSavedNodes: boolean;
   /** The id with which a new cluster forms. A node that has data keeps the id in its data directory. */
   readonly clusterId: string;
   /** If true, this node never helps to found a cluster. */
@@ -93,7 +95,8 @@ export function loadNodeConfig(
   machine: Machine = thisMachine(),
 ): NodeConfig {
   const sources = openSources(NODE_SETTINGS, argv, environment, directory);
-  const reader = new SettingsReader(withDirectoryCluster(sources, directory, CLUSTER_SELECTORS));
+  const allSources = withDirectoryCluster(sources, directory, CLUSTER_SELECTORS);
+  const reader = new SettingsReader(allSources);
   const values = reader.read(NODE_SETTINGS);
   const ownEntry = findOwnEntry(values.nodes, values.nodeId, machine);
   const { port, warnings } = choosePort(sources, values, ownEntry);
@@ -117,6 +120,7 @@ export function loadNodeConfig(
     peerPort: ownEntry?.peerPort ?? 0,
     httpPort: values.httpPort ?? offsetPort(port, HTTP_PORT_OFFSET),
     nodeList: formatNodeList(values.nodes),
+    hasSavedNodes: allSources !== sources,
     clusterId: computeClusterId(values.clusterName, values.nodes),
     mustJoin: values.clusterState === 'existing',
     dataDirectory: resolve(directory, values.dataDirectory ?? `data/${name}`),
@@ -146,26 +150,44 @@ export function loadNodeConfig(
 
 /**
  * Returns the configuration of each node that this process may become, sorted by id. There are several if NODES lists several
- * on this machine, as its default does, and no setting selects one. Arguments and errors are those of `loadNodeConfig`.
+ * on this machine, as its default does, and no setting selects one. Arguments and errors are those of `loadNodeConfig`,
+ * but `words` may begin with the node's port or id, and its election timeout: `6787 10s`.
  */
 export function loadNodeChoices(
-  argv: readonly string[],
+  words: readonly string[],
   environment: Environment,
   directory: string,
   machine: Machine = thisMachine(),
 ): NodeConfig[] {
+  const { portOrId, argv } = splitArguments(words);
   const load = (...flags: string[]): NodeConfig =>
     loadNodeConfig([...flags, ...argv], environment, directory, machine);
   const sources = openSources(NODE_SETTINGS, argv, environment, directory);
   const { nodes } = new SettingsReader(
     withDirectoryCluster(sources, directory, CLUSTER_SELECTORS),
   ).read(CLUSTER_SETTINGS);
-  const localIds = nodes.filter(({ host }) => isOwnHost(machine, host)).map(({ id }) => id);
+  const localNodes = nodes.filter(({ host }) => isOwnHost(machine, host));
+  if (portOrId !== null) {
+    const id = localNodes.find(({ port }) => String(port) === portOrId)?.id ?? portOrId;
+    return [load(`--node-id=${id}`)];
+  }
   // PORT in the environment is meant for another program: see `choosePort`.
   const hasPort = (sources.given('PORT')?.from ?? 'environment') !== 'environment';
   const isSelected = hasPort || NODE_SELECTORS.some((name) => sources.given(name) !== undefined);
-  if (isSelected || localIds.length < 2) return [load()];
-  return localIds.map((id) => load(`--node-id=${id}`));
+  if (isSelected || localNodes.length < 2) return [load()];
+  return localNodes.map(({ id }) => load(`--node-id=${id}`));
+}
+
+/** Splits `[PORT [TIMEOUT]] [flags]`, and turns the timeout into a flag. npm passes such words on without a `--`. */
+function splitArguments(words: readonly string[]): {
+  portOrId: string | null;
+  argv: readonly string[];
+} {
+  const [first = '', second, ...rest] = words;
+  if (!/^\d+$/.test(first)) return { portOrId: null, argv: words };
+  if (second === undefined || second.startsWith('-'))
+    return { portOrId: first, argv: words.slice(1) };
+  return { portOrId: first, argv: [`${NODE_SETTINGS.electionTimeout.flag}=${second}`, ...rest] };
 }
 
 function checkQuorum(reader: SettingsReader, values: NodeValues): void {

@@ -15,8 +15,9 @@ export function nodeUsage(program: string): string {
   const { nodeId, name, dataDirectory, electionTimeout } = NODE_SETTINGS;
   const about =
     'Runs one node of a Relevo cluster. On one machine it needs no flag: the leader is called ada, ' +
-    'and the followers bob and cy. If the cluster already has a leader, this node becomes a follower.';
-  return formatUsage(program, about, [
+    'and the followers bob and cy. If the cluster already has a leader, this node becomes a follower. ' +
+    'PORT selects a node, and TIMEOUT is its election timeout, as in: 6787 10s.';
+  return formatUsage(`${program} [PORT [TIMEOUT]]`, about, [
     [nodeId, 'ID', 'its id in that list (default: found by its address)'],
     [name, 'NAME', 'its name in logs and tables'],
     [dataDirectory, 'DIR', 'the directory of its text files (default: data/NAME)'],

@@ -9,10 +9,12 @@ export const COMMAND_NAMES = IS_PACKAGED
       startWithFlags: 'relevo start',
       node: 'relevo-node',
       proxy: 'relevo-proxy',
+      client: 'relevo',
     }
   : {
       start: 'npm start',
       startWithFlags: 'npm start --',
       node: 'npm run follower',
       proxy: 'npm run proxy',
+      client: 'npm run client --',
     };

@@ -18,6 +18,7 @@ import {
 import { ClientStreams, logRejections, type GrpcServer } from '#runtime/rpc/envelope/index.js';
 import { AdminService } from '#proto/generated/relevo/v1/admin.js';
 import { ObserverService } from '#proto/generated/relevo/v1/observe.js';
+import { allMembers } from '#core/raft/index.js';
 import { Refused } from '#core/storage/index.js';
 import { adminService } from './admin/admin-service.js';
 import { explainLostWrites, recordAddress } from './copied-disk.js';
@@ -37,6 +38,7 @@ import type { AuditRecord, Network, Ports, ReplicaEvent } from '../ports.js';
 import { Replica } from '../replica.js';
 import { describeReport } from '../status/report-text.js';
 import { prepareDirectory, explainRefusal, recoverDirectory } from './open-directory.js';
+import { explainOtherMembers } from './other-members.js';
 import { openAddressCache } from './peers/address-cache.js';
 import { toReplicaConfig } from './replica-settings.js';
 import { PRODUCTION, type FaultInjector, type NodeDisk, type Environment } from './environment.js';
@@ -215,6 +217,7 @@ async function startLocked(
 
   await listen(config, servers);
   logStart(log, config, incarnation, options.asksToLead && identity.askedToLead);
+  warnOfOtherMembers(log, config, replica);
   const files = { directory: config.dataDirectory, owner: identity, claim: lock, disk, keysFile };
   const fileChecks = new FileChecks({ ...files, fatal: options.fatal });
   eventLoop.run({
@@ -281,6 +284,13 @@ function logStart(
     const message = `rejoins as follower · to make it the leader again, type "transfer ${config.name}" in the client`;
     log('info', 'rejoins-as-follower', { message });
   }
+}
+
+function warnOfOtherMembers(log: Log, config: NodeConfig, { raft }: Replica): void {
+  // An empty node that joins a cluster knows only the first members of that cluster.
+  if (raft.lastIndex === 0) return;
+  const message = explainOtherMembers(config, allMembers(raft.membership));
+  if (message !== null) log('warn', 'other-members', { message });
 }
 
 /** `later` returns the parts that are created after the replica. */

@@ -11,6 +11,7 @@ import { phrase } from '#core/events/phrase.js';
 import { SnapshotRestorer, type ClusterContext, type Store } from '#core/kv/index.js';
 import type { MemoryBudget } from '#core/memory/budget.js';
 import {
+  InvariantBroken,
   logIndex,
   type LogPosition,
   type NodeId,
@@ -595,13 +596,26 @@ export class Replica {
 
   /**
    * Completes the work that the event caused. Most events concern one module, so each module runs only if it has work.
+   *
+   * Safety needs this order:
+   * - Applying is the only step here that can fail the node. A failed node must not propose, apply or acknowledge
+   *   entries. So proposing comes before it, and the delayed acknowledgement looks at the failure again.
+   * - `checkHistory` runs in every event, because the storage may replace the files in the next one.
+   *
+   * Progress needs this order, because the next event may be far away:
+   * - Applying comes before the steps that wait for it: the delayed acknowledgement, changes of members, postponed
+   *   writes, freeing memory, and reads.
+   * - The ReadIndex request comes before the answers, because a single voter confirms it at once.
+   * - `#hasMoreWork` comes last, because the steps after `#propose` can queue proposals too.
+   *
+   * `countAs` takes all work since its last call, so it must directly follow the steps that it counts.
    */
   #advance(): void {
     const now = this.#now;
     const { reads, writes } = this.#requests;
     if (this.#health.isStopping) this.#shutdown.handOver();
     if (this.#firstLeadership?.takeRetry(this.raft, now) === true) this.#askToLead();
-    if (writes.proposals.queued.length > 0) this.#driver.propose(now);
+    if (writes.proposals.queued.length > 0) this.#propose();
     this.#snapshotInstall.checkHistory();
     if (this.storage.isLoadingSnapshot) this.#snapshotInstall.makeRoom();
     const hasEntries = this.#applier.hasEntries;
@@ -622,7 +636,18 @@ export class Replica {
     this.#hasMoreWork = isCompacting || isReading || isApplying || isProposing;
   }
 
+  #assertNotFailed(step: string): void {
+    if (this.#health.failure === null) return;
+    throw new InvariantBroken(`invariant broken: a failed node ${step}; restart it from its disk`);
+  }
+
+  #propose(): void {
+    this.#assertNotFailed('proposes entries');
+    this.#driver.propose(this.#now);
+  }
+
   #applyCommitted(): void {
+    this.#assertNotFailed('applies entries');
     const { origin } = this.store.epochs;
     const failure = this.#applier.applyCommitted(this.#leadership.duties);
     // The origin is the random id of a new cluster's data. Proxies wait for this id, so the node publishes it at once.

@@ -93,9 +93,9 @@ export async function transferLeadership(
   }
 }
 
-/** Replaces the advice after the semicolon of the message, which is meant for reads and writes of keys. */
-function asUnknown({ code, message }: RelevoError): RelevoError {
+/** Replaces the advice, which is meant for reads and writes of keys. */
+function asUnknown({ code, reason }: RelevoError): RelevoError {
   const advice =
     'it is unknown whether it was done: `relevo cluster` shows the leader and the members';
-  return new RelevoError(code, 'unknown', `${message.replace(/;.*/, '')}; ${advice}`);
+  return new RelevoError(code, 'unknown', `${reason}; ${advice}`);
 }

@@ -25,6 +25,17 @@ export class RelevoError extends Error {
     this.outcome = outcome;
     if (requestId !== undefined) this.requestId = requestId;
   }
+
+  /** What went wrong. A message has the form `REASON` or `REASON; ADVICE`, also if it comes from a server. */
+  get reason(): string {
+    const end = this.message.indexOf(';');
+    return end === -1 ? this.message : this.message.slice(0, end);
+  }
+
+  /** The rest of the message, which says what to do next. It may be empty. */
+  get advice(): string {
+    return this.message.slice(this.reason.length + 1).trimStart();
+  }
 }
 
 /** @internal */
@@ -40,7 +51,6 @@ export const hasCode = (error: unknown, code: string): error is RelevoError =>
  */
 export function asNotDone(error: unknown, consequence: string): unknown {
   if (!(error instanceof RelevoError) || error.outcome !== 'unknown') return error;
-  // The rest of the message advises a retry with the request id.
-  const reason = error.message.replace(/;.*/, '');
-  return new RelevoError(error.code, 'not-done', `${consequence}: ${reason}`);
+  // The advice would be a retry with the request id.
+  return new RelevoError(error.code, 'not-done', `${consequence}: ${error.reason}`);
 }

@@ -242,8 +242,8 @@ class Candidate implements Ownership {
     void this.#keepAlive.ended.then((error) => {
       if (error === null) return;
       const hasExpired = isTransient(error) || error.code === 'lease-not-found';
-      // The advice at the end of the message concerns the keep-alive, not the lock.
-      const reason = `its lease is lost: ${error.message.replace(/;.*/, '')}`;
+      // The error's advice concerns the keep-alive, not the lock.
+      const reason = `its lease is lost: ${error.reason}`;
       this.#endOwnership(reason, hasExpired && !this.#hasWon ? 'lease-not-found' : 'not-owner');
     });
   }

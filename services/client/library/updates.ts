@@ -151,8 +151,7 @@ function describeWrongResult(value: unknown): string {
 /** The caller cannot repeat the write of an update, so the error must not advise that. */
 function withoutRequestId(error: unknown, key: Buffer): unknown {
   if (!(error instanceof RelevoError) || error.outcome !== 'unknown') return error;
-  const reason = error.message.replace(/;.*/, '');
-  const text = `${reason}; ${describeKey(key)} may have been updated: read it before you try again`;
+  const text = `${error.reason}; ${describeKey(key)} may have been updated: read it before you try again`;
   return new RelevoError(error.code, 'unknown', text);
 }
 

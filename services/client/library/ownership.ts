@@ -5,7 +5,8 @@
  */
 import { inspect } from 'node:util';
 import { KEY_IN_USE } from '#core/api/errors.js';
-import { asNotDone, hasCode, RelevoError } from './error.js';
+import { Deadline } from './deadline.js';
+import { hasCode, RelevoError } from './error.js';
 import { fullKeys, toFullKey } from './full-keys.js';
 import { pause, type Leases } from './leases.js';
 import { describeKey } from './results.js';
@@ -76,7 +77,7 @@ const RETRY_MS = 200;
 /** What `close` must end or wait for. */
 class ClientLocks {
   isClosed = false;
-  readonly waits = new Set<WaitLimits>();
+  readonly waits = new Set<AbortController>();
   readonly functions = new Set<Promise<unknown>>();
   readonly candidates = new Set<Candidate>();
 }
@@ -97,7 +98,7 @@ function locksOf(leases: Leases): ClientLocks {
 export function endCandidacies(leases: Leases) {
   const locks = locksOf(leases);
   locks.isClosed = true;
-  for (const wait of locks.waits) wait.end();
+  for (const wait of locks.waits) wait.abort();
   const revocations = [...locks.candidates].map((candidate) => Candidate.handleClose(candidate));
   return {
     functions: [...locks.functions],
@@ -133,20 +134,26 @@ async function compete(candidacy: Candidacy, options: LockOptions, shouldWait: b
   // This throws for an invalid name, before a lease is granted.
   selectCandidates(name);
   throwIfClosed(candidacy);
-  const limits = new WaitLimits(name, options);
+  const wait = new AbortController();
+  const deadline = new Deadline(
+    options.timeoutMs,
+    options.signal,
+    wait.signal,
+    () => `${name} was not won`,
+  );
   const { waits } = locksOf(leases);
-  waits.add(limits);
+  waits.add(wait);
   let candidate: Candidate | undefined;
   try {
     for (;;) {
       try {
         // The key of the previous attempt would stand before the new one, until its lease expires.
-        await candidate?.release(limits.options());
-        candidate = await Candidate.create(candidacy, options.ttl, limits);
+        await candidate?.release(deadline.cancellingOptions());
+        candidate = await Candidate.create(candidacy, options.ttl, deadline);
         return { candidate, hasWon: await candidate.compete(shouldWait) };
       } catch (error) {
         const mayPass = hasCode(error, 'lease-not-found') || (shouldWait && isTransient(error));
-        const { signal } = limits.options();
+        const { signal } = deadline.cancellingOptions();
         if (!mayPass || signal.aborted) throw error;
         await pause(RETRY_MS, [signal]);
       }
@@ -154,9 +161,9 @@ async function compete(candidacy: Candidacy, options: LockOptions, shouldWait: b
   } catch (error) {
     throwIfClosed(candidacy);
     await candidate?.release({ timeoutMs: WITHDRAW_TIMEOUT_MS }).catch(() => undefined);
-    throw limits.explain(error);
+    throw deadline.explain(error);
   } finally {
-    waits.delete(limits);
+    waits.delete(wait);
   }
 }
 
@@ -222,7 +229,7 @@ class Candidate implements Ownership {
   readonly key: string;
   readonly lease: LeaseId;
   readonly #candidacy: Candidacy;
-  readonly #limits: WaitLimits;
+  readonly #deadline: Deadline;
   readonly #keepAlive: KeptAlive;
   readonly #ownershipEnded = new AbortController();
   /** It is aborted with `#ownershipEnded`, or earlier by `close`. */
@@ -231,11 +238,11 @@ class Candidate implements Ownership {
   /** The revision that created this candidate's key; 0 until `#enter` has written the key. */
   #revision = 0;
 
-  private constructor(candidacy: Candidacy, limits: WaitLimits, lease: LeaseId, leftMs: number) {
+  private constructor(candidacy: Candidacy, deadline: Deadline, lease: LeaseId, leftMs: number) {
     this.key = selectCandidates(candidacy.name).prefix + lease.toString(16);
     this.lease = lease;
     this.#candidacy = candidacy;
-    this.#limits = limits;
+    this.#deadline = deadline;
     const { leases } = candidacy;
     locksOf(leases).candidates.add(this);
     this.#keepAlive = leases.keepAlive(lease, leftMs);
@@ -252,15 +259,15 @@ class Candidate implements Ownership {
   static async create(
     candidacy: Candidacy,
     wantedTtl: number | undefined,
-    limits: WaitLimits,
+    deadline: Deadline,
   ): Promise<Candidate> {
     const requestedAt = performance.now();
     const { lease, ttl } = await candidacy.leases.grant(
       wantedTtl ?? DEFAULT_TTL_SECONDS,
-      limits.options(),
+      deadline.cancellingOptions(),
     );
     throwIfClosed(candidacy);
-    return new Candidate(candidacy, limits, lease, requestedAt + 1_000 * ttl - performance.now());
+    return new Candidate(candidacy, deadline, lease, requestedAt + 1_000 * ttl - performance.now());
   }
 
   get revision(): number {
@@ -301,7 +308,7 @@ class Candidate implements Ownership {
       const { code, message } = this.signal.reason as RelevoError;
       throw new RelevoError(code, 'not-done', message);
     }
-    if (!this.#hasWon) await this.release(this.#limits.options());
+    if (!this.#hasWon) await this.release(this.#deadline.cancellingOptions());
     else {
       this.#watchOwnKey().catch((error: unknown) => {
         if (!this.signal.aborted) this.#endOwnership((error as Error).message);
@@ -365,7 +372,7 @@ class Candidate implements Ownership {
         compares: [{ key, target: 'createRevision', result: 'equal', value: 0 }],
         success: [{ kind: 'put', key, value, lease }],
       },
-      this.#limits.options(),
+      this.#deadline.cancellingOptions(),
     );
     if (!succeeded) throw new RelevoError('key-in-use', 'refused', KEY_IN_USE);
     this.#revision = revision;
@@ -379,7 +386,7 @@ class Candidate implements Ownership {
     const { keys, name } = this.#candidacy;
     const newestTwo = { sortBy: 'createRevision', descending: true, limit: 2 } as const;
     for (;;) {
-      const options = this.#limits.options(this.signal);
+      const options = this.#deadline.cancellingOptions(this.signal);
       const { pairs, revision } = await keys.range(selectCandidates(name), {
         ...options,
         ...newestTwo,
@@ -419,42 +426,5 @@ class Candidate implements Ownership {
     const error = new RelevoError(code, 'refused', `this client does not own ${name}: ${reason}`);
     this.#ownershipEnded.abort(error);
     this.#mustStop.abort(error);
-  }
-}
-
-/** Applies the user's timeout and signal to a whole wait, which consists of many calls. */
-class WaitLimits {
-  readonly #name: string;
-  readonly #timeoutMs: number | undefined;
-  readonly #timeout: AbortSignal | undefined;
-  readonly #signal: AbortSignal | undefined;
-  readonly #ended = new AbortController();
-
-  constructor(name: string, options: LockOptions) {
-    const { timeoutMs, signal } = options;
-    this.#name = name;
-    this.#timeoutMs = timeoutMs;
-    this.#timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(Math.ceil(timeoutMs));
-    this.#signal = signal;
-  }
-
-  options(extraSignal?: AbortSignal): CallOptions & { readonly signal: AbortSignal } {
-    const signals = [this.#timeout, this.#signal, this.#ended.signal, extraSignal].filter(
-      (signal) => signal !== undefined,
-    );
-    return { signal: AbortSignal.any(signals), timeoutMs: this.#timeoutMs };
-  }
-
-  end(): void {
-    this.#ended.abort();
-  }
-
-  /** Returns the error for the caller. It never has the outcome `unknown`: a candidate that has failed owns nothing. */
-  explain(error: unknown): unknown {
-    if (error instanceof RelevoError && this.#timeout?.aborted === true) {
-      const message = `${this.#name} was not won within ${this.#timeoutMs} ms`;
-      return new RelevoError('timeout', 'not-done', message);
-    }
-    return asNotDone(error, `${this.#name} was not won`);
   }
 }

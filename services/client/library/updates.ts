@@ -4,17 +4,16 @@
  * `update` reads the key, computes, and writes if the key is unchanged. Only a failed comparison causes a retry, because only then it
  * is certain that nothing was written. The updates of one client take turns for each key, so they never conflict with each other.
  */
-import { performance } from 'node:perf_hooks';
 import { conflictBackoffMs } from '../session/retry-policy.js';
 import { callMethod } from './call-method.js';
 import type { Calls } from './calls.js';
+import { Deadline } from './deadline.js';
 import { RelevoError } from './error.js';
 import { toFullKey } from './full-keys.js';
 import { modifyRequest, type Modification } from './requests.js';
 import { describeKey } from './results.js';
 import { isValue } from './signatures.js';
 import type {
-  CallOptions,
   Compare,
   Data,
   Keys,
@@ -91,16 +90,16 @@ export class Updates {
     // This is a copy, because the caller may change its buffer.
     const key = Buffer.from(givenKey);
     const id = Buffer.from(toFullKey(keys, key)).toString('latin1');
-    const limits = new Limits(
-      key,
+    const deadline = new Deadline(
       options.timeoutMs ?? this.#defaultTimeoutMs,
       options.signal,
       this.#calls.closed,
+      () => `${describeKey(key)} was not updated`,
     );
     const earlier = this.#queues.get(id);
-    const result = limits
+    const result = deadline
       .wait(earlier)
-      .then(() => this.#retryUntilWritten(keys, key, compute, options, limits));
+      .then(() => this.#retryUntilWritten(keys, key, compute, options, deadline));
     const all: Promise<void> = Promise.allSettled([earlier, result]).then(() => {
       if (this.#queues.get(id) === all) this.#queues.delete(id);
     });
@@ -113,12 +112,12 @@ export class Updates {
     key: Buffer,
     compute: Compute<Result>,
     options: UpdateOptions,
-    limits: Limits,
+    deadline: Deadline,
   ): Promise<Result> {
     const fullKey = toFullKey(keys, key);
     for (let attempts = 1; ; attempts++) {
-      const current = await keys.get(key, limits.options());
-      const value = await limits.wait(compute(current));
+      const current = await keys.get(key, deadline.options());
+      const value = await deadline.wait(compute(current));
       if (value === undefined) return value;
       if (!isValue(value)) {
         const text = `${describeKey(key)} was not updated: ${describeWrongResult(value)}`;
@@ -127,7 +126,7 @@ export class Updates {
       const change = { value, expected: toCompare(fullKey, current) };
       const { succeeded } = await this.modify(fullKey, change, {
         ...options,
-        ...limits.options(),
+        ...deadline.options(),
       }).catch((error: unknown) => {
         throw withoutRequestId(error, key);
       });
@@ -137,7 +136,7 @@ export class Updates {
         const text = `nothing was written: other clients changed ${describeKey(key)} during each of ${attempts} attempts; try again, or use increment or a lock`;
         throw new RelevoError('conflict', 'not-done', text);
       }
-      await limits.pause(pauseMs);
+      await deadline.pause(pauseMs);
     }
   }
 }
@@ -153,58 +152,4 @@ function withoutRequestId(error: unknown, key: Buffer): unknown {
   if (!(error instanceof RelevoError) || error.outcome !== 'unknown') return error;
   const text = `${error.reason}; ${describeKey(key)} may have been updated: read it before you try again`;
   return new RelevoError(error.code, 'unknown', text);
-}
-
-/** Applies the user's timeout and signal to a whole update. */
-class Limits {
-  readonly #deadline: number;
-
-  constructor(
-    private readonly key: Buffer,
-    private readonly timeoutMs: number,
-    private readonly signal: AbortSignal | undefined,
-    private readonly closed: AbortSignal,
-  ) {
-    this.#deadline = performance.now() + timeoutMs;
-  }
-
-  /** Returns the options of the next request. Throws if the update must end. */
-  options(): CallOptions {
-    const leftMs = Math.floor(this.#deadline - performance.now());
-    if (leftMs <= 0 || this.signal?.aborted) throw this.#error();
-    return { timeoutMs: leftMs, signal: this.signal };
-  }
-
-  /** Waits for something that is not a request. Rejects if the update must end. */
-  wait<Result>(pending: Result | Promise<Result>): Promise<Result> {
-    const signals = [this.signal, this.closed];
-    return new Promise((resolve, reject) => {
-      const stop = (): void => {
-        cleanUp();
-        reject(this.#error());
-      };
-      const cleanUp = (): void => {
-        clearTimeout(timer);
-        for (const signal of signals) signal?.removeEventListener('abort', stop);
-      };
-      for (const signal of signals) signal?.addEventListener('abort', stop);
-      const timer = setTimeout(stop, Math.max(0, this.#deadline - performance.now()));
-      Promise.resolve(pending).finally(cleanUp).then(resolve, reject);
-      if (signals.some((signal) => signal?.aborted)) stop();
-    });
-  }
-
-  pause(ms: number): Promise<void> {
-    // The timer of `wait` keeps the process alive, but only until the update must end.
-    return this.wait(new Promise<void>((resolve) => void setTimeout(resolve, ms).unref()));
-  }
-
-  #error(): RelevoError {
-    const text = `${describeKey(this.key)} was not updated`;
-    if (this.closed.aborted)
-      return new RelevoError('closed', 'not-done', `${text}: the client was closed`);
-    return this.signal?.aborted
-      ? new RelevoError('cancelled', 'not-done', `${text}: the call was cancelled`)
-      : new RelevoError('timeout', 'not-done', `${text} within ${this.timeoutMs} ms; try again`);
-  }
 }

@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Member, MemberList } from '#proto/generated/relevo/v1/admin.js';
 import { shellQuote } from '#core/text/shell-quote.js';
-import { hasCode, RelevoError, type MemberChange } from '../../index.js';
+import { RelevoError, type MemberChange } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import { joinInstructions, resolveNewMember } from '../cluster/new-member.js';
@@ -215,10 +215,9 @@ async function promoteMember(
     const found = current.members.find((each) => each.id === id);
     if (found === undefined) throw new UsageError(`node ${id} is not a member; add it first`);
     if (!found.learner) return current;
-    const promotion = changeMember(invocation, current, { action: 'promote', id });
-    const membersOrReason = await promotion.catch(describeRetryableError);
-    if (typeof membersOrReason !== 'string') return membersOrReason;
-    const reason = withNodeNames(membersOrReason, (each) => nameOf(current, each));
+    const promotion = await tryPromote(invocation, current, id);
+    if (promotion.kind === 'promoted') return promotion.members;
+    const reason = withNodeNames(promotion.message, (each) => nameOf(current, each));
     if (invocation.signal.aborted) throw new Interrupted();
     if (invocation.cli.now() >= deadline) {
       throw new PreconditionFailed(
@@ -241,13 +240,29 @@ function startHint({ matchIndex, address }: Member): string {
   return `; if this lasts, check that it runs at ${address || 'its address'}, and read its log`;
 }
 
-/** Returns the message of an error that a retry may solve. Rethrows other errors. */
-function describeRetryableError(error: unknown): string {
-  if (error instanceof RelevoError && error.outcome === 'not-done') return error.message;
-  // The leader promotes some learners by itself, and may have been first.
-  if (hasCode(error, 'learner-not-ready') || hasCode(error, 'not-a-learner')) return error.message;
-  throw error;
+type Promotion =
+  | { readonly kind: 'promoted'; readonly members: MemberList }
+  | { readonly kind: 'retry'; readonly message: string };
+
+/** Rejects only with an error that a retry cannot solve. */
+async function tryPromote(
+  invocation: Invocation,
+  before: MemberList,
+  id: number,
+): Promise<Promotion> {
+  try {
+    const members = await changeMember(invocation, before, { action: 'promote', id });
+    return { kind: 'promoted', members };
+  } catch (error) {
+    if (error instanceof RelevoError && isRetryable(error))
+      return { kind: 'retry', message: error.message };
+    throw error;
+  }
 }
+
+const isRetryable = ({ outcome, code }: RelevoError): boolean =>
+  // The leader promotes some learners by itself, and may have been first.
+  outcome === 'not-done' || code === 'learner-not-ready' || code === 'not-a-learner';
 
 const nameOf = ({ members }: MemberList, id: number): string =>
   members.find((each) => each.id === id)?.name || `node ${id}`;

@@ -5,7 +5,7 @@ import { ElectionQueue } from './election-queue.js';
 import { ROUTER_DEFAULTS } from './types.js';
 import { write } from './testing/bench.js';
 
-const client = new ClientLink(1);
+const client = new ClientLink({ kind: 'stream', id: 1 });
 let queue: ElectionQueue;
 
 const add = (order: number, type: RequestType = 'write', fields: Partial<Request> = {}): void => {

@@ -4,7 +4,8 @@ import { LAG_ENTRIES_MAX } from './read-balancing.js';
 
 describe('routing', () => {
   test('a connection with a negative, zero or positive id gets its reply', () => {
-    for (const connection of [-1, 0, 1]) {
+    for (const id of [-1, 0, 1]) {
+      const connection = { kind: 'stream', id } as const;
       const bench = threeNodes();
       bench.handle({ type: 'client-opened', connection });
       bench.request(connection, write(1));

@@ -76,11 +76,24 @@ export const ROUTER_DEFAULTS: Omit<RouterConfig, 'nodes'> = Object.freeze({
   requestBytesMax: 1.5 * 1024 * 1024,
 });
 
-/**
- * Who sends requests to the router: an envelope stream by its number, etcd's API in this proxy, the proxy's own session,
- * or one action of a user of the dashboard.
- */
-export type ClientId = number | 'api' | 'proxy-session' | `dashboard ${number}`;
+/** Who sends requests to the router. The router compares clients by identity, so use one object for each connection. */
+export type RouterClient =
+  /** An envelope stream of Relevo's own client. */
+  | { readonly kind: 'stream'; readonly id: number }
+  /** One action of a user of the dashboard. */
+  | { readonly kind: 'dashboard'; readonly id: number }
+  /** All callers of etcd's API in this proxy. */
+  | { readonly kind: 'api' }
+  /** The proxy's own session. Its replies stay in the router. */
+  | { readonly kind: 'proxy-session' };
+
+export const API_CLIENT: RouterClient = { kind: 'api' };
+
+/** Returns a name that no other client of the same router has. */
+export function nameOfClient(client: RouterClient): string {
+  if (client.kind === 'stream') return String(client.id);
+  return client.kind === 'dashboard' ? `dashboard ${client.id}` : client.kind;
+}
 
 /** The router only reads requests and replies and never changes them, so the caller may keep them. */
 export type RouterEvent =
@@ -88,14 +101,14 @@ export type RouterEvent =
   | { readonly type: 'tick' }
   | {
       readonly type: 'client-opened';
-      readonly connection: ClientId;
+      readonly connection: RouterClient;
       /** The IP address of the client. Without an address, the client shares no limit with others. */
       readonly address?: string;
     }
-  | { readonly type: 'client-closed'; readonly connection: ClientId }
+  | { readonly type: 'client-closed'; readonly connection: RouterClient }
   | {
       readonly type: 'client-requests';
-      readonly connection: ClientId;
+      readonly connection: RouterClient;
       readonly requests: Admitted<readonly Request[]>;
     }
   /** The nodes that the proxy dials from now on, ascending. */
@@ -122,7 +135,7 @@ export interface RouterPorts {
   /** Sends a batch. The router calls this at most once per node and event. */
   toNode(node: number, requests: Request[]): void;
   /** Sends a batch. The router calls this at most once per connection and event. */
-  toClient(connection: ClientId, replies: Reply[]): void;
+  toClient(connection: RouterClient, replies: Reply[]): void;
   report(report: RouterReport): void;
 }
 

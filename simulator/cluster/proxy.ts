@@ -1,5 +1,6 @@
 /** A proxy process: runs the production router with its links to the nodes and the streams of its clients. */
 import { WINDOW_BYTES } from '#core/api/sizes.js';
+import type { RouterClient } from '#services/proxy/types.js';
 import { AdmittedStreams } from './admitted-streams.js';
 import type { Welcome } from '#core/envelope/frames.js';
 import { ApiServer } from './etcd-api/server.js';
@@ -38,6 +39,8 @@ export class SimulatedProxy extends Process {
   private readonly links: NodeLink[] = [];
   /** The connection of a client has the number of its stream. */
   private readonly clients = new Set<number>();
+  /** The router's client for each stream. It outlives the stream until its requests have ended. */
+  private readonly routerClients = new Map<number, RouterClient>();
 
   constructor(
     world: Environment,
@@ -112,8 +115,8 @@ export class SimulatedProxy extends Process {
         },
         toClient: (connection, replies) => {
           readCheck.recordReplies(connection, replies);
-          if (connection === 'api') this.api?.replies(replies);
-          else if (typeof connection === 'number') this.streams?.reply(connection, replies);
+          if (connection.kind === 'api') this.api?.replies(replies);
+          else if (connection.kind === 'stream') this.streams?.reply(connection.id, replies);
         },
 
         report: (report) => {
@@ -151,14 +154,23 @@ export class SimulatedProxy extends Process {
     return new ClusterIdentity(this.world.clusterId, listed, ports, this.world.rules.identity);
   }
 
+  private routerClient(id: number): RouterClient {
+    const client = this.routerClients.get(id) ?? { kind: 'stream', id };
+    this.routerClients.set(id, client);
+    return client;
+  }
+
   private createStreams(): AdmittedStreams {
     return new AdmittedStreams(
       {
         now: () => this.clock,
         after: (ms, run) => this.after(ms, run),
-        closed: (connection) => this.handle({ type: 'client-closed', connection }),
-        admit: (connection, requests) =>
-          this.handle({ type: 'client-requests', connection, requests }),
+        closed: (id) => {
+          this.handle({ type: 'client-closed', connection: this.routerClient(id) });
+          this.routerClients.delete(id);
+        },
+        admit: (id, requests) =>
+          this.handle({ type: 'client-requests', connection: this.routerClient(id), requests }),
         send: (connection, replies) =>
           this.send(connection, 1, { type: 'replies', replies: this.repliesOnWire(replies) }),
       },
@@ -183,6 +195,7 @@ export class SimulatedProxy extends Process {
     this.api = null;
     this.streams = null;
     this.clients.clear();
+    this.routerClients.clear();
     for (const link of this.links) {
       link.stream = null;
       link.open = false;
@@ -251,7 +264,7 @@ export class SimulatedProxy extends Process {
   private opened(stream: Stream<WireMessage>, side: Side): void {
     if (side === 1) {
       this.clients.add(stream.id);
-      this.handle({ type: 'client-opened', connection: stream.id });
+      this.handle({ type: 'client-opened', connection: this.routerClient(stream.id) });
       return;
     }
     const link = this.linkOf(stream);

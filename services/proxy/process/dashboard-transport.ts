@@ -2,12 +2,12 @@
 import { asAdmitted } from '#core/admission/admission.js';
 import type { Link, LinkEvents, Transport } from '#services/client/index.js';
 import type { Reply, Welcome } from '#core/envelope/frames.js';
-import type { ClientId, RouterEvent } from '../types.js';
+import type { RouterClient, RouterEvent } from '../types.js';
 
 export class DashboardTransport implements Transport {
   readonly #welcome: () => Welcome;
   readonly #handle: (event: RouterEvent) => void;
-  readonly #links = new Map<ClientId, LinkEvents>();
+  readonly #links = new Map<RouterClient, LinkEvents>();
   #linkCount = 0;
 
   /** `welcome` returns the first message for a new connection. `handle` gives an event to the router. */
@@ -17,12 +17,12 @@ export class DashboardTransport implements Transport {
   }
 
   /** Delivers the router's replies in a later turn of the event loop, as a network would. */
-  reply(connection: ClientId, replies: readonly Reply[]): void {
+  reply(connection: RouterClient, replies: readonly Reply[]): void {
     setImmediate(() => this.#links.get(connection)?.replies(replies));
   }
 
   dial(_endpoint: string, events: LinkEvents): Link {
-    const connection = `dashboard ${++this.#linkCount}` as const;
+    const connection: RouterClient = { kind: 'dashboard', id: ++this.#linkCount };
     this.#links.set(connection, events);
     this.#handle({ type: 'client-opened', connection });
     setImmediate(() => this.#links.get(connection)?.connected(this.#welcome()));

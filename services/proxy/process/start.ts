@@ -73,7 +73,9 @@ import { describeRouterReport } from '../events/report-text.js';
 import { StartFilter } from '../events/start-filter.js';
 import { Router, type RouterRules } from '../router.js';
 import {
+  API_CLIENT,
   ROUTER_DEFAULTS,
+  type RouterClient,
   type RouterEvent,
   type RouterPorts,
   type RouterReport,
@@ -128,6 +130,7 @@ export class RunningProxy {
   readonly #services: BackendServices;
   readonly #clients: ClientStreams;
   /** The back end's filter of each envelope stream, if the back end has filters. */
+  readonly #streamClients = new Map<number, RouterClient>();
   readonly #streamFilters = new Map<number, StreamFilter>();
   readonly #upstream: Upstream;
   readonly #dashboardTransport: DashboardTransport;
@@ -179,10 +182,10 @@ export class RunningProxy {
     );
     this.#router = this.#createRouter(decorate, rules);
     this.#eventLoop.run(this.#router);
-    handle({ type: 'client-opened', connection: 'api' });
+    handle({ type: 'client-opened', connection: API_CLIENT });
     this.#upstream = new Upstream(
       (requests) =>
-        handle({ type: 'client-requests', connection: 'api', requests: asAdmitted(requests) }),
+        handle({ type: 'client-requests', connection: API_CLIENT, requests: asAdmitted(requests) }),
       this.#unread,
     );
     this.#services = this.#createServices();
@@ -360,11 +363,10 @@ export class RunningProxy {
   #createRouter(decorate: PortsDecorator, rules?: RouterRules): Router {
     const ports: RouterPorts = {
       toNode: (node, requests) => this.#backend.send(node, requests),
-      toClient: (connection, replies) => {
-        if (connection === 'api') this.#upstream.receive(replies);
-        else if (typeof connection === 'string')
-          this.#dashboardTransport.reply(connection, replies);
-        else this.#replyOnStream(connection, replies);
+      toClient: (client, replies) => {
+        if (client.kind === 'api') this.#upstream.receive(replies);
+        else if (client.kind === 'stream') this.#replyOnStream(client.id, replies);
+        else if (client.kind === 'dashboard') this.#dashboardTransport.reply(client, replies);
       },
       report: (report) => this.#onReport(report),
     };
@@ -392,43 +394,52 @@ export class RunningProxy {
         ...(this.#config.backend !== null && { hasLocalSessions: true }),
       }),
       refused: logRejections(this.#log, 'client-refused'),
-      opened: (connection, address) => this.#openStream(connection, address),
-      requests: (connection, requests) => this.#receiveRequests(connection, requests),
-      closed: (connection) => {
-        this.#streamFilters.get(connection)?.close();
-        this.#streamFilters.delete(connection);
-        this.#eventLoop.handle({ type: 'client-closed', connection });
-      },
+      opened: (id, address) => this.#openStream(id, address),
+      requests: (id, requests) => this.#receiveRequests(id, requests),
+      closed: (id) => this.#closeStream(id),
       // No proxy stands in front of another proxy, so a caller that claims to be a proxy counts as a client.
       proxies: 'client',
     });
   }
 
-  #openStream(connection: number, address: string): void {
+  #openStream(id: number, address: string): void {
+    const connection: RouterClient = { kind: 'stream', id };
+    this.#streamClients.set(id, connection);
     this.#eventLoop.handle({ type: 'client-opened', connection, address });
     const filter = this.#services.filterStream?.({
       address,
-      connection: `stream ${connection}`,
+      connection: `stream ${id}`,
       toRouter: (request) => {
         const requests = asAdmitted([request]);
         this.#eventLoop.handle({ type: 'client-requests', connection, requests });
       },
-      toClient: (reply) => this.#clients.reply(connection, [reply]),
-      unreadBytes: () => this.#clients.unread(connection),
+      toClient: (reply) => this.#clients.reply(id, [reply]),
+      unreadBytes: () => this.#clients.unread(id),
     });
-    if (filter !== undefined) this.#streamFilters.set(connection, filter);
+    if (filter !== undefined) this.#streamFilters.set(id, filter);
   }
 
-  #receiveRequests(connection: number, requests: Admitted<readonly Request[]>): void {
-    const filter = this.#streamFilters.get(connection);
+  #closeStream(id: number): void {
+    const connection = this.#streamClients.get(id);
+    if (connection === undefined) return;
+    this.#streamFilters.get(id)?.close();
+    this.#streamFilters.delete(id);
+    this.#streamClients.delete(id);
+    this.#eventLoop.handle({ type: 'client-closed', connection });
+  }
+
+  #receiveRequests(id: number, requests: Admitted<readonly Request[]>): void {
+    const connection = this.#streamClients.get(id);
+    if (connection === undefined) return;
+    const filter = this.#streamFilters.get(id);
     if (filter !== undefined) filter.fromClient(requests);
     else this.#eventLoop.handle({ type: 'client-requests', connection, requests });
   }
 
-  #replyOnStream(connection: number, replies: readonly Reply[]): void {
-    const filter = this.#streamFilters.get(connection);
+  #replyOnStream(id: number, replies: readonly Reply[]): void {
+    const filter = this.#streamFilters.get(id);
     if (filter !== undefined) filter.fromRouter(replies);
-    else this.#clients.reply(connection, replies);
+    else this.#clients.reply(id, replies);
   }
 
   #createServices(): BackendServices {

@@ -1,6 +1,7 @@
 import { NodeRole, Outcome, RequestKind, type Request } from '#core/envelope/frames.js';
 import {
   CLIENT,
+  OTHER_CLIENT,
   Bench,
   codes,
   read,
@@ -81,15 +82,15 @@ describe('bounds', () => {
 
   test('the limit of sessions applies to each client separately', () => {
     const bench = threeNodes({ sessionsPerConnection: 2 });
-    bench.handle({ type: 'client-opened', connection: 51 });
+    bench.handle({ type: 'client-opened', connection: OTHER_CLIENT });
     const open = (id: number): Request => write(id, 0, { kind: RequestKind.openSession });
     bench.request(CLIENT, open(1), open(2), open(3));
-    bench.request(51, open(4));
+    bench.request(OTHER_CLIENT, open(4));
     expect(codes(bench.takeAnswers(CLIENT))).toEqual([
       { id: 3, outcome: Outcome.notDone, code: 'too-many-sessions' },
     ]);
     bench.answerAll(1);
-    expect(bench.takeAnswers(51)).toMatchObject([{ id: 4, outcome: Outcome.ok }]);
+    expect(bench.takeAnswers(OTHER_CLIENT)).toMatchObject([{ id: 4, outcome: Outcome.ok }]);
     // Answered without a session: none was opened.
     bench.takeAnswers(CLIENT);
     bench.request(CLIENT, open(5));

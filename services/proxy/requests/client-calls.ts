@@ -11,7 +11,13 @@ import { ClientLink, hasCredit, copyWithId, type PendingRequest } from './pendin
 import { ProxySession } from './proxy-session.js';
 import type { RequestEvents } from '../events/request-events.js';
 import { countOutcome, countSettled, emptyMetrics } from '../metrics/request-metrics.js';
-import type { ClientId, RouterConfig, RouterNodeView, RouterPorts, RouterWork } from '../types.js';
+import type {
+  RouterClient,
+  RouterConfig,
+  RouterNodeView,
+  RouterPorts,
+  RouterWork,
+} from '../types.js';
 
 /** The estimated memory of a watch covers a position of this size. */
 const SHORT_POSITION_BYTES = 1024;
@@ -20,7 +26,7 @@ const WATCH_KEY_COPIES = 3;
 
 export class ClientCalls {
   /** The open connections by their id. */
-  readonly links = new Map<ClientId, ClientLink>();
+  readonly links = new Map<RouterClient, ClientLink>();
   readonly proxySession = new ProxySession();
   readonly metrics = emptyMetrics();
   /** How many requests were rejected as `overloaded`. */
@@ -35,9 +41,9 @@ export class ClientCalls {
   readonly #ports: RouterPorts;
   readonly #events: RequestEvents;
   readonly #work: RouterWork;
-  #batchByConnection = new Map<ClientId, Reply[]>();
+  #batchByConnection = new Map<RouterClient, Reply[]>();
   /** The connection of the last reply, and its batch. Most replies of an event go to the same connection. */
-  #lastConnection: ClientId | null = null;
+  #lastConnection: RouterClient | null = null;
   #lastBatch: Reply[] = [];
 
   constructor(config: RouterConfig, ports: RouterPorts, work: RouterWork, events: RequestEvents) {
@@ -48,12 +54,12 @@ export class ClientCalls {
     this.#work = work;
   }
 
-  open(connection: ClientId, address?: string): void {
+  open(connection: RouterClient, address?: string): void {
     this.links.set(connection, new ClientLink(connection, address));
   }
 
   /** Removes a connection, ends its calls without replies, and returns those calls. */
-  close(connection: ClientId): PendingRequest[] {
+  close(connection: RouterClient): PendingRequest[] {
     const calls = this.links.get(connection)?.calls.values() ?? [];
     this.links.delete(connection);
     for (const pending of calls) this.#release(pending);
@@ -150,7 +156,7 @@ export class ClientCalls {
       else this.#events.onFailed(request, reply, ms, now);
     }
     if (request.inProxySession === true) this.proxySession.recordResult(pending, reply);
-    if (client.connection !== 'proxy-session') this.reply(client.connection, reply);
+    if (client.connection.kind !== 'proxy-session') this.reply(client.connection, reply);
   }
 
   /** Counts the end of a watch without a latency. A cancellation is the normal end, so it counts as success. */
@@ -160,7 +166,7 @@ export class ClientCalls {
     if (outcome !== Outcome.ok) this.#events.onFailed(request, reply, ms, now);
   }
 
-  reply(connection: ClientId, reply: Reply): void {
+  reply(connection: RouterClient, reply: Reply): void {
     this.#work.sent += 1;
     this.#work.bytes += reply.payload.length;
     if (connection !== this.#lastConnection) {

@@ -18,7 +18,7 @@ import { CREDIT_MAX } from '#core/envelope/outgoing-calls.js';
 import type { Duties } from '../duties.js';
 import type { TrackedNode } from '../health.js';
 import type { RouterRules } from '../rules.js';
-import type { ClientId, Report, RetryReason, RouterConfig, RouterWork } from '../types.js';
+import type { RouterClient, Report, RetryReason, RouterConfig, RouterWork } from '../types.js';
 import type { ClientCalls } from './client-calls.js';
 import * as replies from './error-replies.js';
 import { exceedsLossLimit, mustWaitForMajority } from './lost-attempts.js';
@@ -45,7 +45,7 @@ export class Dispatcher {
   readonly #clients: ClientCalls;
   readonly #work: RouterWork;
   readonly #report: Report;
-  readonly #sessionLink = new ClientLink('proxy-session');
+  readonly #sessionLink = new ClientLink({ kind: 'proxy-session' });
   #sweepAt = Infinity;
   #arrivalCount = 0;
 
@@ -75,7 +75,7 @@ export class Dispatcher {
     );
   }
 
-  receiveRequests(connection: ClientId, requests: readonly Request[], now: number): void {
+  receiveRequests(connection: RouterClient, requests: readonly Request[], now: number): void {
     const client = this.#clients.links.get(connection);
     if (client === undefined) return;
     for (const request of requests) {
@@ -109,7 +109,7 @@ export class Dispatcher {
     else this.#receiveResult(node, pending, reply, now);
   }
 
-  closeClient(connection: ClientId): void {
+  closeClient(connection: RouterClient): void {
     for (const pending of this.#clients.close(connection)) this.#abandon(pending);
   }
 
@@ -402,7 +402,7 @@ export class Dispatcher {
  */
 function wouldPinBuffer({ request, client, isWatch }: PendingRequest, mustWait: boolean): boolean {
   // The call of the API keeps the original buffer anyway.
-  if (client.connection === 'api') return false;
+  if (client.connection.kind === 'api') return false;
   if (mustWait || isWatch) return true;
   return isIdempotent(request) && request.payload.buffer.byteLength > PINNED_BYTES_MAX;
 }

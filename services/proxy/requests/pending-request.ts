@@ -23,7 +23,7 @@ import {
   type OutgoingCall,
   type OutgoingCalls,
 } from '#core/envelope/outgoing-calls.js';
-import type { ClientId } from '../types.js';
+import { nameOfClient, type RouterClient } from '../types.js';
 import type { RequestType } from './request-type.js';
 
 /** A connection to a node that broke. */
@@ -41,12 +41,12 @@ export class ClientLink {
   readonly calls = new IdMap<PendingRequest>();
 
   constructor(
-    readonly connection: ClientId,
+    readonly connection: RouterClient,
     /**
      * Connections from one IP address share a limit for sessions. By default, a connection shares the limit with no
      * other connection.
      */
-    readonly address = `connection ${connection}`,
+    readonly address = `connection ${nameOfClient(connection)}`,
   ) {
     this.#sessions = new ConnectionSessions(address);
   }
@@ -56,7 +56,7 @@ export class ClientLink {
    * limit.
    */
   sessionsOf({ kind, caller }: Request): ConnectionSessions {
-    const isOwn = this.connection !== 'api' || kind !== RequestKind.openSession;
+    const isOwn = this.connection.kind !== 'api' || kind !== RequestKind.openSession;
     return isOwn ? this.#sessions : new ConnectionSessions(caller?.address ?? this.address);
   }
 }

@@ -1,6 +1,6 @@
 import { divideMemory } from '#core/memory/budget.js';
 import { Outcome, RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
-import { CLIENT, Bench, read, reply, threeNodes } from '../testing/bench.js';
+import { CLIENT, OTHER_CLIENT, Bench, read, reply, threeNodes } from '../testing/bench.js';
 
 const watch = (id: number, change: Partial<Request> = {}): Request =>
   read(id, { kind: RequestKind.watch, credit: 8, ...change });
@@ -150,8 +150,8 @@ describe('watches', () => {
     const bench = threeNodes();
     for (const node of [1, 3]) bench.handle({ type: 'node-lost', node });
     bench.state(2, { leader: 0, problem: 'no-leader' });
-    bench.handle({ type: 'client-opened', connection: 51 });
-    bench.request(51, watch(1));
+    bench.handle({ type: 'client-opened', connection: OTHER_CLIENT });
+    bench.request(OTHER_CLIENT, watch(1));
     bench.request(CLIENT, watch(1, { minRevision: 5 }));
     bench.passWithHeartbeats(2_900);
     expect(bench.takeSent(2)).toEqual([]);
@@ -187,15 +187,15 @@ test('watches have a share of the memory, until they or their connection end', (
   const bench = threeNodes({ memoryBytes: 18 * 2 ** 20 });
   const long = (id: number): Request => watch(id, { payload: new Uint8Array(2 ** 20) });
   const many = [1, 2, 3, 4].map(long);
-  bench.handle({ type: 'client-opened', connection: 51 });
+  bench.handle({ type: 'client-opened', connection: OTHER_CLIENT });
   bench.request(CLIENT, ...many);
-  bench.request(51, watch(9));
+  bench.request(OTHER_CLIENT, watch(9));
   expect(bench.takeAnswers(CLIENT)).toMatchObject([{ id: 4, code: 'overloaded' }]);
   bench.request(CLIENT, watch(1, { kind: RequestKind.cancel }), long(5), long(6));
   expect(bench.takeAnswers(CLIENT)).toMatchObject([{ id: 1 }, { id: 6, code: 'overloaded' }]);
   bench.handle({ type: 'client-closed', connection: CLIENT });
-  bench.request(51, ...many);
-  expect(bench.takeAnswers(51)).toMatchObject([{ id: 4, code: 'overloaded' }]);
+  bench.request(OTHER_CLIENT, ...many);
+  expect(bench.takeAnswers(OTHER_CLIENT)).toMatchObject([{ id: 4, code: 'overloaded' }]);
 });
 
 test('a proxy with 800 MiB accepts 30,000 watches of one client', () => {

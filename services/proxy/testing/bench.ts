@@ -16,6 +16,7 @@ import { Router } from '../router.js';
 import type { RouterRules } from '../rules.js';
 import {
   ROUTER_DEFAULTS,
+  type RouterClient,
   type RouterConfig,
   type RouterEvent,
   type RouterPorts,
@@ -23,7 +24,8 @@ import {
 } from '../types.js';
 
 /** The connection of the usual client. The number differs from all node ids. */
-export const CLIENT = 50;
+export const CLIENT: RouterClient = { kind: 'stream', id: 50 };
+export const OTHER_CLIENT: RouterClient = { kind: 'stream', id: 51 };
 
 /** `memoryBytes` is the size of the pool for clients. */
 type BenchConfig = Partial<RouterConfig> & { readonly memoryBytes?: number };
@@ -33,7 +35,7 @@ export class Bench {
   readonly router: Router;
   now = 1_000;
   readonly sent = new Map<number, Request[]>();
-  readonly answers = new Map<number, Reply[]>();
+  readonly answers = new Map<RouterClient, Reply[]>();
   readonly reports: RouterReport[] = [];
   readonly config: RouterConfig;
 
@@ -49,7 +51,7 @@ export class Bench {
       toNode: (node: number, requests: Request[]) => {
         this.sent.set(node, [...(this.sent.get(node) ?? []), ...requests]);
       },
-      toClient: (connection: number, replies: Reply[]) => {
+      toClient: (connection: RouterClient, replies: Reply[]) => {
         this.answers.set(connection, [...(this.answers.get(connection) ?? []), ...replies]);
       },
       report: (report: RouterReport) => {
@@ -110,7 +112,7 @@ export class Bench {
     }
   }
 
-  request(connection: number, ...requests: Request[]): void {
+  request(connection: RouterClient, ...requests: Request[]): void {
     this.handle({ type: 'client-requests', connection, requests: asAdmitted(requests) });
   }
 
@@ -120,7 +122,7 @@ export class Bench {
     return requests;
   }
 
-  takeAnswers(connection: number): Reply[] {
+  takeAnswers(connection: RouterClient): Reply[] {
     const replies = this.answers.get(connection) ?? [];
     this.answers.delete(connection);
     return replies;

@@ -14,7 +14,7 @@ import {
 } from '#core/envelope/frames.js';
 import { decode } from '#core/protobuf/index.js';
 import { RouterCalls, type Result } from '#services/proxy/api/index.js';
-import type { RouterEvent } from '#services/proxy/types.js';
+import { API_CLIENT, type RouterEvent } from '#services/proxy/types.js';
 
 /** What the API needs of its proxy. */
 export interface UpstreamHost {
@@ -36,10 +36,10 @@ export class Upstream {
   constructor(private readonly host: UpstreamHost) {
     const flush = (): void => {
       const requests = asAdmitted(this.calls.takeBatch());
-      host.route({ type: 'client-requests', connection: 'api', requests });
+      host.route({ type: 'client-requests', connection: API_CLIENT, requests });
     };
     this.calls = new RouterCalls(() => host.soon(flush));
-    host.route({ type: 'client-opened', connection: 'api' });
+    host.route({ type: 'client-opened', connection: API_CLIENT });
   }
 
   /** Sends a request in its turn. Returns the function that cancels it. */

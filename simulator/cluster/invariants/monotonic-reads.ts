@@ -12,7 +12,12 @@ import {
   TxnRequest,
   WatchResponse,
 } from '#proto/generated/messages.js';
-import type { ClientId, RouterEvent, RouterReport } from '#services/proxy/types.js';
+import {
+  nameOfClient,
+  type RouterClient,
+  type RouterEvent,
+  type RouterReport,
+} from '#services/proxy/types.js';
 
 interface Call {
   readonly request: Request;
@@ -40,7 +45,7 @@ export class MonotonicReads {
         returnedRevision: this.#returnedRevision,
         leadership: this.#leadership,
       };
-      this.#calls.set(`${event.connection}/${request.id}`, call);
+      this.#calls.set(`${nameOfClient(event.connection)}/${request.id}`, call);
     }
   }
 
@@ -49,9 +54,9 @@ export class MonotonicReads {
     else if (type === 'leader' || type === 'through-follower') this.#leadership ??= {};
   }
 
-  recordReplies(connection: ClientId, replies: readonly Reply[]): void {
+  recordReplies(connection: RouterClient, replies: readonly Reply[]): void {
     for (const reply of replies) {
-      const key = `${connection}/${reply.id}`;
+      const key = `${nameOfClient(connection)}/${reply.id}`;
       const call = this.#calls.get(key);
       if (call === undefined) continue;
       if (!reply.more) this.#calls.delete(key);

@@ -22,7 +22,7 @@ const READ_MS = 5;
 const STATE_MS = 100;
 const NODES = [1, 2, 3];
 const PROXY = 9;
-const CLIENT = 7;
+const CLIENT = { kind: 'stream', id: 7 } as const;
 const TIMEOUT_MS = 600_000;
 const ALL = { key: '\0', rangeEnd: '\0', keysOnly: true, serializable: true };
 

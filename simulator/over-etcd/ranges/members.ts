@@ -28,7 +28,7 @@ export const RANGE_EVENTS = [
 export type RangeNote = (event: (typeof RANGE_EVENTS)[number], detail: () => string) => void;
 
 const NODES = [1, 2, 3];
-const CONNECTION = 1;
+const CONNECTION = { kind: 'stream', id: 1 } as const;
 /** Each member reports its status, and sends some bytes of a response, at this interval. */
 const STEP_MS = 150;
 

@@ -27,6 +27,9 @@ const CONFIG = {
   requestBytesMax: 900,
 };
 const CLIENTS = [50, 51] as const;
+const FIRST = { kind: 'stream', id: CLIENTS[0] } as const;
+const SECOND = { kind: 'stream', id: CLIENTS[1] } as const;
+const routerClient = (id: number) => (id === FIRST.id ? FIRST : SECOND);
 
 type Said =
   | { readonly say: 'state'; readonly node: number; readonly state: NodeState }
@@ -74,8 +77,9 @@ class RouterHarness {
   readonly #streams = new AdmittedStreams({
     now: () => this.now,
     after: (_, run) => this.#tasks.push(run),
-    closed: (connection) => this.handle({ type: 'client-closed', connection }),
-    admit: (connection, requests) => this.handle({ type: 'client-requests', connection, requests }),
+    closed: (id) => this.handle({ type: 'client-closed', connection: routerClient(id) }),
+    admit: (id, requests) =>
+      this.handle({ type: 'client-requests', connection: routerClient(id), requests }),
     send: (client, replies) => {
       bytesOfAll(encodeReplies, replies);
       for (const reply of replies) this.#answered(client, reply);
@@ -89,12 +93,14 @@ class RouterHarness {
         bytesOfAll(encodeRequests, requests);
         for (const { id } of requests) this.#newest.set(node, id);
       },
-      toClient: (client, replies) => this.#streams.reply(client as number, replies),
+      toClient: (client, replies) => {
+        if (client.kind === 'stream') this.#streams.reply(client.id, replies);
+      },
       report: (report) => {
         if ('message' in report && typeof report.message === 'string') checkMessage(report.message);
       },
     });
-    for (const connection of CLIENTS) this.handle({ type: 'client-opened', connection });
+    for (const connection of [FIRST, SECOND]) this.handle({ type: 'client-opened', connection });
     for (const node of CONFIG.nodes) this.say({ say: 'welcome', node, welcome: WELCOME });
   }
 
@@ -135,7 +141,7 @@ class RouterHarness {
         this.pass(said.ms);
         break;
       case 'leave':
-        this.handle({ type: 'client-closed', connection: CLIENTS[1] });
+        this.handle({ type: 'client-closed', connection: SECOND });
         this.#owed.delete(CLIENTS[1]);
         break;
       case 'stop':
@@ -163,7 +169,7 @@ class RouterHarness {
       queued <= watches && inFlight <= this.#watchRequests,
       () => `${queued} requests wait, and ${inFlight} are in flight, after their timeout`,
     );
-    for (const connection of CLIENTS) this.handle({ type: 'client-closed', connection });
+    for (const connection of [FIRST, SECOND]) this.handle({ type: 'client-closed', connection });
     const left = this.#memory.bytes + this.router.view().queued + this.router.view().watches;
     holds(left === 0, () => 'clients that have left still hold memory, requests or watches');
   }

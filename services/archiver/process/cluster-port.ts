@@ -17,7 +17,6 @@ import {
 import { saveEtcdSnapshot } from '#services/client/cli/backup/etcd-download.js';
 import { EtcdSnapshotFile } from '#services/client/cli/backup/etcd-snapshot-file.js';
 import { withScratchFile } from '#services/client/cli/backup/plain-file.js';
-import { isEtcdMember } from '#services/client/cli/cluster/status-client.js';
 import { Connections } from '#services/client/cli/connections.js';
 import { Invocation } from '#services/client/cli/invocation.js';
 import { Progress } from '#services/client/cli/output/progress.js';
@@ -29,8 +28,10 @@ import type { Async } from './driver.js';
 const CONCURRENT_CALLS = 64;
 
 export async function readIdentity(invocation: Invocation): Promise<ClusterIdentity> {
-  const { nodes, clusterId, clockMs } = await invocation.status();
-  if (nodes.some(({ state }) => isEtcdMember(state))) return { clusterId, origin: null, clockMs };
+  const { nodes, clusterId, clockMs, overEtcd } = await invocation.status();
+  // The cluster id is a placeholder until a member has reported its state.
+  const hasReport = nodes.some(({ state }) => state !== undefined && state.release !== '');
+  if (overEtcd && hasReport) return { clusterId, origin: null, clockMs };
   const origin = nodes.find(({ connected, state }) => connected && state?.origin)?.state?.origin;
   if (origin === undefined) throw new Error('no node of the cluster is ready');
   return { clusterId, origin, clockMs };

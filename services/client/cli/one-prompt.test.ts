@@ -26,7 +26,7 @@ beforeEach(() => {
 });
 
 /** As on installed hosts, both nodes report the same path. */
-function reportNodes(changes: Partial<NodeState> = {}): void {
+function reportNodes(changes: Partial<NodeState> = {}, backend: { overEtcd?: true } = {}): void {
   const nodes = ['ada', 'bob'].map((name, at) => {
     const role = at === 0 ? NodeRole.NODE_ROLE_LEADER : NodeRole.NODE_ROLE_FOLLOWER;
     const state = {
@@ -45,7 +45,7 @@ function reportNodes(changes: Partial<NodeState> = {}): void {
       writes: 0,
     };
   });
-  world.cluster = { clusterId: 'c', servedBy: 'proxy', queued: 0, nodes };
+  world.cluster = { clusterId: 'c', servedBy: 'proxy', queued: 0, nodes, ...backend };
 }
 
 afterEach(async () => {
@@ -126,7 +126,7 @@ test.each([
   ['inspect ada', 'whose files Relevo cannot read'],
   ['get a --via bob', 'etcdctl --endpoints 127.0.0.1:6788'],
 ])('%s has advice for the members of etcd', async (line, advice) => {
-  reportNodes({ release: 'etcd-3.4.23' });
+  reportNodes({}, { overEtcd: true });
   const { exit, err } = await run(line);
   expect(err).toContain(advice);
   expect(exit).toBe(2);

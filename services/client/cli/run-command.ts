@@ -179,8 +179,8 @@ async function resolveSettings(
   const { via } = options;
   if (typeof via !== 'string' || via === 'proxy') return settings;
   const services = await new Invocation(settings, cli, connections, signal, launcher).services();
-  const { name, address, state, isEtcd } = await findNode(services, via);
-  if (isEtcd === true)
+  const { name, address, state, overEtcd } = await findNode(services, via);
+  if (overEtcd === true)
     throw new PreconditionFailed(
       `${name} is a member of etcd; to ask it directly, use: etcdctl --endpoints ${shellQuote(address)}`,
     );

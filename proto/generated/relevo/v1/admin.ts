@@ -99,6 +99,8 @@ export interface ClusterResponse {
   archive?: ArchiveStatus | undefined;
   /** Present while the nodes that answer a proxy have the data of several clusters. */
   conflict?: ClusterConflict | undefined;
+  /** True if the nodes are the members of an etcd cluster. */
+  overEtcd?: boolean | undefined;
 }
 
 export interface ClusterConflict {
@@ -143,6 +145,8 @@ export interface MemberList {
   nextId: number;
   /** The answering node is the restored one, and knows of no commit since then. It needs the votes of empty nodes. */
   needsFounders?: boolean | undefined;
+  /** True if the members are those of an etcd cluster. Their addresses are then peer URLs. */
+  overEtcd?: boolean | undefined;
 }
 
 export interface HashKeysRequest {
@@ -621,6 +625,7 @@ function createBaseClusterResponse(): ClusterResponse {
     lastFailover: undefined,
     archive: undefined,
     conflict: undefined,
+    overEtcd: undefined,
   };
 }
 
@@ -655,6 +660,9 @@ export const ClusterResponse: MessageFns<ClusterResponse> = {
     }
     if (message.conflict !== undefined) {
       ClusterConflict.encode(message.conflict, writer.uint32(82).fork()).join();
+    }
+    if (message.overEtcd !== undefined) {
+      writer.uint32(88).bool(message.overEtcd);
     }
     return writer;
   },
@@ -750,6 +758,14 @@ export const ClusterResponse: MessageFns<ClusterResponse> = {
             }
 
             message.conflict = ClusterConflict.decode(reader, reader.uint32());
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.overEtcd = reader.bool();
             continue;
           }
         }
@@ -1023,6 +1039,7 @@ function createBaseMemberList(): MemberList {
     firstVoters: [],
     nextId: 0,
     needsFounders: undefined,
+    overEtcd: undefined,
   };
 }
 
@@ -1049,6 +1066,9 @@ export const MemberList: MessageFns<MemberList> = {
     }
     if (message.needsFounders !== undefined) {
       writer.uint32(64).bool(message.needsFounders);
+    }
+    if (message.overEtcd !== undefined) {
+      writer.uint32(72).bool(message.overEtcd);
     }
     return writer;
   },
@@ -1122,6 +1142,14 @@ export const MemberList: MessageFns<MemberList> = {
             }
 
             message.needsFounders = reader.bool();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.overEtcd = reader.bool();
             continue;
           }
         }

@@ -1,7 +1,7 @@
 /** Finds the nodes and proxies that the words of a command mean, such as `bob`, `the leader`, `followers` or `proxy`. */
 import type { ClusterResponse } from '#proto/generated/relevo/v1/admin.js';
 import { PreconditionFailed } from '../exit-code.js';
-import { findLeader, isEtcdMember } from './status-client.js';
+import { findLeader } from './status-client.js';
 
 export type ServiceState = 'running' | 'paused' | 'stopped';
 export const ANY_STATE: readonly ServiceState[] = ['running', 'paused', 'stopped'];
@@ -14,7 +14,7 @@ export interface Service {
   /** Without a launcher, `stopped` only means that the proxy has no connection to this service. */
   readonly state: ServiceState;
   readonly pid: number | null;
-  readonly isEtcd?: boolean;
+  readonly overEtcd?: boolean;
   /** The id and the data directory of a node, or null for a proxy. */
   readonly node: { readonly id: number; readonly dataDirectory: string | null } | null;
 }
@@ -43,7 +43,7 @@ export function reportedServices(response: ClusterResponse): Services {
       address,
       state: connected ? 'running' : 'stopped',
       pid: connected && state.processId !== 0 ? state.processId : null,
-      isEtcd: isEtcdMember(state),
+      overEtcd: response.overEtcd === true,
       node: { id: state.nodeId, dataDirectory: state.dataDirectory || null },
     };
   });

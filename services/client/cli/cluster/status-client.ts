@@ -175,10 +175,6 @@ export function findLeader(response: ClusterResponse): NodeState | null {
   return leader;
 }
 
-export function isEtcdMember(state: NodeState | undefined): boolean {
-  return state?.release.startsWith('etcd-') === true;
-}
-
 /** Returns the name of a node, or `node ID` if the node has not reported a name. */
 export function findNodeName({ nodes }: ClusterResponse, id: number): string {
   return nodes.find(({ state }) => state?.nodeId === id)?.state?.name || `node ${id}`;

@@ -8,7 +8,6 @@ import { AtomicFile } from '#runtime/lifecycle/atomic-file.js';
 import { BackupStream, BackupWriter, type BackupOutput } from '../backup/backup-writer.js';
 import { copyKeys, readAuth, toStoredAuth } from '../backup/cluster-state.js';
 import { saveEtcdSnapshot } from '../backup/etcd-download.js';
-import { isEtcdMember } from '../cluster/status-client.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, PreconditionFailed, UsageError } from '../exit-code.js';
@@ -40,8 +39,7 @@ export const backup: Command<[string], { force?: true }> = {
     };
     process.once('SIGTERM', abandonAndExit);
     try {
-      const isEtcd = cluster.nodes.some(({ state }) => isEtcdMember(state));
-      saved = await (isEtcd
+      saved = await (cluster.overEtcd
         ? saveSnapshot(invocation, output)
         : saveText(invocation, output, cluster, file));
     } finally {

@@ -1,6 +1,5 @@
 /** `relevo del` deletes one key, or all keys with a prefix in one revision. */
 import { endOfPrefix } from '../../index.js';
-import { isEtcdMember } from '../cluster/status-client.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, nullIf, UsageError } from '../exit-code.js';
 import type { Command } from '../command.js';
@@ -63,7 +62,7 @@ export const del: Command<[string?], { prefix?: string; yes?: true }> = {
 async function warnIfIrreversible(invocation: Invocation, count: number): Promise<void> {
   const cluster = await invocation.status().catch(() => null);
   const state = cluster?.nodes.find((node) => node.connected && node.state?.dataLimitBytes)?.state;
-  if (state === undefined || isEtcdMember(state)) return;
+  if (state === undefined || cluster?.overEtcd) return;
   if (state.dataBytes + count * BYTES_PER_DELETION < state.dataLimitBytes) return;
   invocation.print.note(
     'The store is too full to keep these keys for an undo. Save them with export first.',

@@ -77,7 +77,7 @@ async function add(
   { node, address }: MemberArguments,
 ): Promise<MemberList> {
   const before = await readCommitted(invocation);
-  if (isEtcd(before)) return addToEtcd(invocation, before, node, address);
+  if (before.overEtcd) return addToEtcd(invocation, before, node, address);
   const joining = resolveNewMember(before, node, address);
   const isAlreadyLearner = before.members.some(({ id, learner }) => id === joining.id && learner);
   const after = isAlreadyLearner
@@ -90,7 +90,7 @@ async function add(
 /** Returns the committed members. `invocation.members` reads one node's log, which may be behind or not committed. */
 async function readCommitted(invocation: Invocation): Promise<MemberList> {
   const listed = await invocation.members();
-  if (isEtcd(listed)) return listed;
+  if (listed.overEtcd) return listed;
   const { cluster } = await invocation.client();
   const { members, nextId } = await cluster.members(invocation.callOptions());
   const matchIndexOf = (id: number): number =>
@@ -101,10 +101,6 @@ async function readCommitted(invocation: Invocation): Promise<MemberList> {
     members: members.map((each) => ({ ...each, matchIndex: matchIndexOf(each.id) })),
   };
 }
-
-/** The members of etcd have peer URLs as their addresses. */
-const isEtcd = ({ members }: MemberList): boolean =>
-  members.some(({ address }) => address.includes('://'));
 
 async function addToEtcd(
   invocation: Invocation,
@@ -158,7 +154,7 @@ async function replace(
   { node, waitMs }: MemberArguments,
 ): Promise<MemberList> {
   const before = await readCommitted(invocation);
-  if (isEtcd(before)) {
+  if (before.overEtcd) {
     throw new PreconditionFailed(
       'a member of etcd cannot keep its id; use member remove, member add and member promote',
     );

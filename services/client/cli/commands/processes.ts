@@ -60,7 +60,7 @@ async function findSubject(
   const states = action === 'start' ? (['stopped'] as const) : ANY_STATE;
   const found = services && (await findServices(services, words, states).catch(() => null));
   const node = found?.length === 1 ? found[0] : undefined;
-  const unit = services?.all.some(({ isEtcd }) => isEtcd === true) ? 'etcd' : 'relevo-node';
+  const unit = services?.all.some(({ overEtcd }) => overEtcd === true) ? 'etcd' : 'relevo-node';
   return { name: node?.name ?? 'the node', pid: String(node?.pid ?? 'PID'), unit };
 }
 

@@ -70,8 +70,13 @@ function listLocalNodes({ cli }: Invocation): readonly Service[] {
 }
 
 /** Installed hosts all use the same path. So a directory that exists here may belong to another node. */
-function requireLocal({ name, address, isEtcd, node: { id, dataDirectory } }: NodeService): string {
-  if (isEtcd === true)
+function requireLocal({
+  name,
+  address,
+  overEtcd,
+  node: { id, dataDirectory },
+}: NodeService): string {
+  if (overEtcd === true)
     throw new PreconditionFailed(
       `${name} is a member of etcd, whose files Relevo cannot read; try: ls, or history KEY`,
     );

@@ -1,6 +1,5 @@
 /** Keeps a plan from filling the store, which would stop the writes of all clients. */
 import type { NodeState } from '#proto/generated/relevo/v1/envelope.js';
-import { isEtcdMember } from '../cluster/status-client.js';
 import { PreconditionFailed } from '../exit-code.js';
 import type { Edit, Entry } from './plan.js';
 
@@ -12,7 +11,11 @@ const BYTES_PER_KEY = 200;
  * under both names. Deletions come first only if the puts need the freed space. Throws PreconditionFailed if the result
  * would not fit into the quota of this node.
  */
-export function orderForQuota(edits: readonly Edit[], node: NodeState | undefined): Edit[][] {
+export function orderForQuota(
+  edits: readonly Edit[],
+  node: NodeState | undefined,
+  overEtcd: boolean,
+): Edit[][] {
   const puts = edits.filter(({ target }) => target !== null);
   const deletions = edits.filter(({ target }) => target === null);
   // A limit of 0 means that the node reports no quota.
@@ -21,7 +24,7 @@ export function orderForQuota(edits: readonly Edit[], node: NodeState | undefine
   const freeBytes = node.dataLimitBytes - node.dataBytes + (node.historyBytes ?? 0);
   // etcd does not compact by itself, so a replaced value frees nothing there.
   const growthOf = ({ current, target }: Edit): number =>
-    sizeOf(target) - (isEtcdMember(node) ? 0 : sizeOf(current));
+    sizeOf(target) - (overEtcd ? 0 : sizeOf(current));
   const totalGrowth = (list: readonly Edit[]): number =>
     list.reduce((sum, edit) => sum + growthOf(edit), 0);
   const growing = puts.filter((edit) => growthOf(edit) > 0);

@@ -59,7 +59,8 @@ export async function readCluster(invocation: Invocation, minRevision = 0) {
       continue;
     }
     // Clusters with the same name and node ids differ only in their origin, which is the first epoch of their data.
-    return { clusterId: view && node ? `${view.clusterId}/${node.origin ?? 0}` : null, node };
+    const clusterId = view && node ? `${view.clusterId}/${node.origin ?? 0}` : null;
+    return { clusterId, node, overEtcd: view?.overEtcd === true };
   }
 }
 
@@ -81,8 +82,11 @@ export async function runPlan(
   // Before a question, the preview goes to standard error, so that a pipe cannot hide it.
   const preview = (line: string) => (yes || dryRun ? show(invocation, line) : print.note(line));
   for (const line of describePlan(plan, dryRun === true)) preview(line);
-  const { clusterId, node } = await readCluster(invocation, await readRevision(invocation, plan));
-  const groups = orderForQuota(plan.edits, ignoreQuota ? undefined : node);
+  const { clusterId, node, overEtcd } = await readCluster(
+    invocation,
+    await readRevision(invocation, plan),
+  );
+  const groups = orderForQuota(plan.edits, ignoreQuota ? undefined : node, overEtcd);
   const batches = groups.flatMap((edits) => splitIntoBatches(edits, batch));
   if (batches.length === 0) show(invocation, 'Nothing to write.');
   else preview(summarizePlan(plan, batches.length));

@@ -29,7 +29,7 @@ export class ClusterMethods {
 
   createAdminService({ clusterView }: ProxyContext): AdminServer {
     return {
-      cluster: (_call, respond) => respond(null, clusterView()),
+      cluster: (_call, respond) => respond(null, { ...clusterView(), overEtcd: true }),
       hashKeys: (_call, respond) => respond(unaryError(apiError('invalid', ONLY_ETCD))),
       listMembers: adaptUnaryHandler(
         async (_request, call) => {
@@ -39,7 +39,7 @@ export class ClusterMethods {
             return { id: shortId(member), name, address: peerURLs.join(), learner, matchIndex: 0 };
           });
           const { clusterId } = this.#etcd;
-          return { clusterId, members, lastIndex: 0, firstVoters: [], nextId: 0 };
+          return { clusterId, members, lastIndex: 0, firstVoters: [], nextId: 0, overEtcd: true };
         },
         (error) => unaryError(toRelevoError(error)),
       ),

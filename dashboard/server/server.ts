@@ -10,6 +10,7 @@
  *   GET  /api/keys?prefix=&node= the first keys of one node, without values
  *   GET  /api/files/NODE[/PATH]  the files of a node's data directory, or one of them (null if it is gone)
  *   POST /api/action             carries out an action, given as JSON
+ *   POST /api/traffic/ROUND      sends one round of the steady traffic, and counts its answers
  *   POST /api/v3/…               a part of etcd's JSON gateway, with the rights of the viewer
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -39,6 +40,7 @@ import { readBuiltDashboard } from './static-files.js';
 import { ClusterWatch, type ClusterAccess } from './status/cluster-watch.js';
 import { EventStreams, VIEWERS_MAX } from './status/event-streams.js';
 import { Supervisor, type ProcessListener } from './supervisor.js';
+import { sendRound } from './traffic.js';
 import { TextBuffer } from '#services/proxy/process/api/gateway/text-buffer.js';
 import { peerOf, reserveFor, type PortMemory } from '#runtime/rpc/limits/port-memory.js';
 
@@ -46,8 +48,9 @@ import { peerOf, reserveFor, type PortMemory } from '#runtime/rpc/limits/port-me
 const BASE_URL = 'http://dashboard.invalid';
 const COMPONENT_NAME = 'the dashboard';
 const BODY_BYTES_MAX = 128 * 1024;
+const WRITE_ROUTES: ReadonlySet<string> = new Set(['action', 'traffic']);
 /** These routes call nodes, which may not answer. Each such call times out before `ANSWER_MS_MAX`. */
-const NODE_ROUTES: ReadonlySet<string> = new Set(['action', 'keys', 'files']);
+const NODE_ROUTES: ReadonlySet<string> = new Set([...WRITE_ROUTES, 'keys', 'files']);
 const ANSWER_MS_MAX = 30_000;
 /** How many such requests may run at once. Each holds a few MiB until its browser has read the answer. */
 const NODE_REQUESTS_MAX = 32;
@@ -177,7 +180,7 @@ export class DashboardServer {
     if (!pathname.startsWith('/api/') || pathname === '/api/about') return null;
     const [, , route = ''] = pathname.split('/');
     if (this.#isOverEtcd && NODE_ROUTES.has(route)) return { status: 403, text: ONLY_ETCD };
-    const isWrite = route === 'action' || this.#dataApi.isWrite(pathname);
+    const isWrite = WRITE_ROUTES.has(route) || this.#dataApi.isWrite(pathname);
     if (isWrite) return this.#guard.checkWrite(request);
     return this.#guard.checkRead(request, searchParams);
   }
@@ -202,8 +205,8 @@ export class DashboardServer {
   #answerApi(exchange: Exchange): void {
     const { request, response, keepOpen } = exchange;
     const { pathname, searchParams } = exchange.url;
-    const [, , route = '', node = '', ...path] = pathname.split('/');
-    const allowedMethod = route === 'action' ? 'POST' : 'GET';
+    const [, , route = '', id = '', ...path] = pathname.split('/');
+    const allowedMethod = WRITE_ROUTES.has(route) ? 'POST' : 'GET';
     if (request.method !== allowedMethod) {
       response.setHeader('allow', allowedMethod);
       sendText(response, 405, `${pathname} accepts only ${allowedMethod} requests`);
@@ -230,9 +233,11 @@ export class DashboardServer {
     else if (route === 'events') this.#openStream(exchange);
     else if (route === 'action')
       this.#answerAction(exchange).catch(failResponse(response, COMPONENT_NAME));
+    else if (route === 'traffic' && /^\d{1,15}$/.test(id))
+      this.#sendResult(response, this.#sendRound(request, Number(id)));
     else if (route === 'keys') this.#sendResult(response, this.#readKeys(request, searchParams));
     else if (route === 'files')
-      this.#sendResult(response, this.#readFiles(request, Number(node), path.join('/')));
+      this.#sendResult(response, this.#readFiles(request, Number(id), path.join('/')));
     else sendText(response, 404, "the dashboard's API has no such path");
   }
 
@@ -326,6 +331,11 @@ export class DashboardServer {
     const event = phrase(code, { Action: describeAction(action), detail });
     this.#watch.addEvent(node ?? NO_NODE, 'via' in action ? 'call' : 'action', event);
     return answer;
+  }
+
+  #sendRound({ headers, socket }: IncomingMessage, round: number) {
+    const token = this.#login.authorisedToken(headers.authorization) ?? '';
+    return sendRound(this.#options.upstream, { token, address: socket.remoteAddress ?? '' }, round);
   }
 
   #readKeys(request: IncomingMessage, query: URLSearchParams) {

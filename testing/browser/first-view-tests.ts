@@ -69,7 +69,12 @@ export function testFirstView(): void {
     await page.getByRole('heading', { name: 'replay' }).waitFor();
     expect(await page.locator('.actions, .link-reach').count()).toBe(0);
     // It returns to the present by itself.
-    await page.getByText(/was lost/).waitFor();
+    await page.getByLabel('Steady traffic').check();
+    // Without a majority, the queue has time to fill on any host.
+    await watched.press('Kill the leader');
+    await page.locator('.queue .waiting').nth(10).waitFor();
+    await watched.press(/^Start .* again/);
+    await page.locator('.queue').getByText('0 waiting', { exact: true }).waitFor();
     await watched.end();
   });
 }

@@ -111,9 +111,12 @@ test('a short election is shown, and a long one adds few updates', () => {
   jest.advanceTimersByTime(20);
   expect(viewer.lastText).toContain('"queued":0');
 
-  view = { ...VIEW, leader: 0 };
+  view = { ...VIEW, leader: 0, queued: 3 };
   jest.advanceTimersByTime(MINUTE_MS);
   expect(viewer.events).toBeLessThan(620);
+  view = VIEW;
+  jest.advanceTimersByTime(20);
+  expect(viewer.lastText).toContain('"queued":0');
 });
 
 test('who asks for the state alone, once, has the cluster watched for a few seconds', () => {

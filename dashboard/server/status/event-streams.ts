@@ -139,8 +139,9 @@ export class EventStreams {
     if (this.#viewers.size === 0) return;
     const { hasLeader, highestCommitIndex } = this.#watch;
     // The first tick with a new leader belongs to the election too.
-    const isElection = !hasLeader || this.#ticksWithoutLeader > 0;
-    const isUrgent = isElection && this.#ticksWithoutLeader < ELECTION_TICKS;
+    const isUrgent = hasLeader
+      ? this.#ticksWithoutLeader > 0
+      : this.#ticksWithoutLeader < ELECTION_TICKS;
     this.#ticksWithoutLeader = hasLeader ? 0 : this.#ticksWithoutLeader + 1;
     const isDue = ++this.#ticks % TICKS_PER_UPDATE === 0;
     if ((isDue && !this.#throttle.shouldSkip(highestCommitIndex)) || isUrgent) this.#broadcast();

@@ -202,12 +202,6 @@ export class Etcd implements KeyStore {
     });
   }
 
-  /** Writes a key, whatever it holds. */
-  async overwrite(key: Bytes, value: Bytes): Promise<void> {
-    const success = [{ request_put: { key: btoa(key), value: btoa(value) } }];
-    await this.#api.json('v3/kv/txn', { body: { success }, changes: true });
-  }
-
   /** Resolves with false if the key has changed since the user saw it. */
   delete({ key, modRevision }: Pair): Promise<boolean> {
     const change = { request_delete_range: rangeFields(singleKey(key)) };

@@ -50,6 +50,12 @@ test('an election between two frames can be followed step by step', () => {
   expect(statusOf(BOB, 150)).toMatchObject({ role: 'leader', election: undefined });
 });
 
+test('a killed node stays down while the proxy knows only that it is silent', () => {
+  const silent = { ...frame, members: frame.members.map((each) => ({ ...each, state: 'silent' })) };
+  const states = statusAt(silent, [next], lines, 110).members.map(({ state }) => state);
+  expect(states).toEqual(['down', 'silent', 'silent']);
+});
+
 test('the proxy does not call a node healthy that is shown as down', () => {
   expect(statusAt(frame, [next], lines, 110).proxies).toEqual([
     { leader: 0, routes: [{ node: BOB, health: 'healthy' }] },

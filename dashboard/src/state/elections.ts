@@ -4,10 +4,21 @@
  */
 import type {
   ClusterStatus,
+  Failover,
   FeedLine,
   MemberStatus,
   NodeStatus,
 } from '#proto/generated/relevo/v1/status.js';
+
+/** An election that takes longer than this is told as an outage. */
+export const OUTAGE_MS = 3_000;
+
+/** The times at which the last failover began and ended, in ms on the source's clock. Of an outage, only the end. */
+export function failoverSpan(failover: Failover, atMs: number): readonly [number, number] {
+  const { agoMs, detectionMs, electionMs, resumptionMs = 0 } = failover;
+  const lengthMs = electionMs > OUTAGE_MS ? OUTAGE_MS : detectionMs + electionMs;
+  return [atMs - agoMs - lengthMs, atMs - agoMs + resumptionMs];
+}
 
 export const isElectionLine = ({ role, vote }: FeedLine): boolean =>
   role !== undefined || vote !== undefined;
@@ -44,7 +55,7 @@ function isDownAt(
   later: readonly ClusterStatus[],
   atMs: number,
 ): boolean {
-  if (state !== 'up') return false;
+  if (state !== 'up' && state !== 'silent') return false;
   return later.some((status) => {
     const next = status.members.find((each) => each.node === node);
     return next?.state === 'down' && status.atMs - next.seenMsAgo < atMs;

@@ -2,6 +2,7 @@
  * Controls the time that the dashboard shows: play, pause, speed, and steps. The cursor is the selected time in the
  * past, or null for the newest frame (status of the cluster). The playground waits while the user looks at its past.
  */
+import type { Failover } from '#proto/generated/relevo/v1/status.js';
 import type { Playable } from '../sources/source.js';
 import { t } from '../texts/translations.js';
 import { isElectionLine } from './elections.js';
@@ -79,9 +80,9 @@ export function advanceCursor(ms: number): void {
   else goLive();
 }
 
-/** Plays a period of the past in slow motion, and then returns to the present. */
-export function replay(fromMs: number, toMs: number): void {
-  setPlayback(toReplay(playback.value, fromMs, toMs));
+/** Plays the failover of the status at `atMs` in slow motion, and then returns to the present. */
+export function replay(failover: Failover, atMs: number): void {
+  setPlayback(toReplay(playback.value, failover, atMs));
 }
 
 export function setSpeed(next: number): void {

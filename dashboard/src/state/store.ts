@@ -12,7 +12,7 @@ import { t } from '../texts/translations.js';
 import { consistentView, findLeader, isSimulated, REPORT_AGE_MS_MAX } from './consistent-view.js';
 import { statusAt } from './elections.js';
 import { findCell, type CellState } from './log-columns.js';
-import type { Playback } from './playback-state.js';
+import { isBeforeFailure, withReplayedFailover, type Playback } from './playback-state.js';
 import { Timeline } from './timeline.js';
 import { markUnknown } from './unknown-status.js';
 
@@ -97,8 +97,13 @@ const reportedFrame = computed<Frame | null>(() => {
     const index = timeline.frameIndexAt(cursorMs);
     const before = all[index];
     if (before === undefined) return null;
-    const later = all.slice(index + 1, index + 1 + LOOKAHEAD_FRAMES).map((each) => each.status);
-    const status = statusAt(before.status, later, feed.value, cursorMs);
+    // A replay knows when the leader failed, which is more exact than its last report.
+    const lookahead = isBeforeFailure(playback.value) ? 0 : LOOKAHEAD_FRAMES;
+    const later = all.slice(index + 1, index + 1 + lookahead).map((each) => each.status);
+    const status = withReplayedFailover(
+      statusAt(before.status, later, feed.value, cursorMs),
+      playback.value,
+    );
     return status === before.status ? before : { ...before, status };
   }
   const newest = all.at(-1);

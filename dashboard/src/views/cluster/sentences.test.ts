@@ -1,5 +1,7 @@
 import type { ClusterStatus, Failover } from '#proto/generated/relevo/v1/status.js';
-import { failoverSpan, summariseHealth, tellAnswer, tellStory } from './sentences.js';
+import { failoverSpan } from '../../state/elections.js';
+import { toReplay, withReplayedFailover } from '../../state/playback-state.js';
+import { summariseHealth, tellAnswer, tellStory } from './sentences.js';
 
 const NAMES = ['ada', 'bob', 'cy'];
 const FAILOVER: Failover = {
@@ -14,14 +16,19 @@ const FAILOVER: Failover = {
 const OUTAGE = { ...FAILOVER, electionMs: 100_000 };
 
 /** The roles are those of ada, bob and cy. */
-function cluster(roles: readonly string[], lastFailover = FAILOVER, health = {}): ClusterStatus {
+function cluster(
+  roles: readonly string[],
+  lastFailover = FAILOVER,
+  health = {},
+  term = 2,
+): ClusterStatus {
   const leader = roles.indexOf('leader') + 1;
   const members = roles.map((role, index) => ({
     node: index + 1,
     name: NAMES[index],
     problem: '',
     state: role === 'down' ? 'down' : 'up',
-    status: role === 'down' ? undefined : { node: index + 1, role, term: 2, leader },
+    status: role === 'down' ? undefined : { node: index + 1, role, term, leader },
   }));
   const proxies = [{ lastFailover, lastHold: { requests: 1, agoMs: 1_000 }, queued: 0 }];
   return { atMs: 200_000, members, proxies, health } as unknown as ClusterStatus;
@@ -37,6 +44,28 @@ test('a failover tells the held requests, the term, and the return of the old le
   expect(without).toMatch(/ada was lost.* elected bob.* held 1 request.* t2 means term 2/);
   expect(without).not.toMatch(/is back|no majority/);
   expect(story(cluster(['follower', 'leader', 'follower']))).toContain('ada is back');
+});
+
+test('the story never tells of another election than that of the leader shown', () => {
+  const told = (term: number) =>
+    story(cluster(['leader', 'follower', 'follower'], { ...FAILOVER, term }));
+  expect(told(1)).not.toMatch(/lost|elected|held/);
+  expect(told(3)).toMatch(/^The leader ada was lost: its connections closed. t2 means/);
+});
+
+test('a replay tells its own failover, although its frames have the previous one', () => {
+  // bob fails at 200,000 ms, and cy is elected 210 ms later.
+  const next = { ...FAILOVER, from: 2, to: 3, term: 3, cause: 'silence' };
+  const replay = toReplay({ shows: 'present', isPlaying: true, speed: 1 }, next, 201_210);
+  const told = (cursorMs: number, status: ClusterStatus) => {
+    const state = { ...replay, cursorMs };
+    return story(withReplayedFailover(status, state));
+  };
+  const before = cluster(['follower', 'leader', 'follower']);
+  expect(told(199_990, before)).toMatch(/^The proxy sends writes/);
+  expect(told(200_010, before)).toMatch(/^The leader bob stopped answering. t2 means/);
+  const after = cluster(['follower', 'down', 'leader'], FAILOVER, {}, 3);
+  expect(told(200_210, after)).toMatch(/^The leader bob stopped .* cy for term 3. t3 means/);
 });
 
 test('a leader that handed over was never away', () => {

@@ -7,15 +7,13 @@ import type { ActionAnswer, CallStatus } from '../../sources/source.js';
 import { counted, t, type Text } from '../../texts/translations.js';
 import { formatMs } from '../formats.js';
 import { findLeader, isSimulated } from '../../state/consistent-view.js';
+import { failoverSpan, OUTAGE_MS } from '../../state/elections.js';
 
 const CAUSES: Readonly<Record<string, Text>> = {
   silence: 'The leader {name} stopped answering.',
   'connection-closed': 'The leader {name} was lost: its connections closed.',
   handover: 'The leader {name} handed over.',
 };
-
-/** An election that takes longer than this is told as an outage. */
-const OUTAGE_MS = 3_000;
 
 export type Severity = '' | 'good' | 'warning' | 'bad';
 
@@ -55,12 +53,8 @@ export function summariseHealth(status: ClusterStatus): {
   return { severity, summary, detail };
 }
 
-/** The times at which the last failover began and ended, in ms on the source's clock. Of an outage, only the end. */
-export function failoverSpan(failover: Failover, atMs: number): readonly [number, number] {
-  const { agoMs, detectionMs, electionMs, resumptionMs = 0 } = failover;
-  const lengthMs = electionMs > OUTAGE_MS ? OUTAGE_MS : detectionMs + electionMs;
-  return [atMs - agoMs - lengthMs, atMs - agoMs + resumptionMs];
-}
+export const tellCause = ({ cause, from }: Failover, nameOf: (node: number) => string): string =>
+  t(CAUSES[cause] ?? 'The leader {name} had a problem.', { name: nameOf(from) });
 
 /** The last failover, and then the present. */
 export function tellStory(status: ClusterStatus, nameOf: (node: number) => string): Sentence[] {
@@ -87,11 +81,14 @@ export function tellStory(status: ClusterStatus, nameOf: (node: number) => strin
     say('', t('The proxy holds requests for a while: {count} waiting.', { count: queued }));
     return story;
   }
-  if (failover === undefined) {
+  // The proxy and the nodes report an election at different moments. The story follows the leader that is shown.
+  if (failover === undefined || failover.term < leader.term) {
     say('', t('The proxy sends writes to the leader, and reads to the followers.'));
+  } else if (failover.term > leader.term) {
+    say('bad', tellCause(failover, nameOf));
   } else {
     const { from, to, term, cause, detectionMs, electionMs } = failover;
-    say('bad', t(CAUSES[cause] ?? 'The leader {name} had a problem.', { name: nameOf(from) }));
+    say('bad', tellCause(failover, nameOf));
     const time = formatMs(detectionMs + electionMs);
     say(
       'good',

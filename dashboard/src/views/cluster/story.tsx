@@ -8,12 +8,14 @@ import {
   isOverEtcd,
   isPresenting,
   nodeName,
+  playback,
   showsDetails,
+  timeline,
 } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { displayRole, termClass } from '../labels.js';
 import { Icon } from '../widgets/icon.js';
-import { failoverSpan, summariseHealth, tellStory } from './sentences.js';
+import { summariseHealth, tellStory } from './sentences.js';
 
 export function Headline({ status }: { status: ClusterStatus }) {
   const leader = findLeader(status);
@@ -48,6 +50,12 @@ export function Headline({ status }: { status: ClusterStatus }) {
 export function Story({ status }: { status: ClusterStatus }) {
   if (isDisconnected.value) return null;
   const failover = status.proxies[0]?.lastFailover;
+  const isReplaying = playback.value.shows === 'replay';
+  const canReplay =
+    failover !== undefined &&
+    failover.term === findLeader(status)?.status?.term &&
+    // Frames are recorded only while a dashboard is open.
+    status.atMs - failover.agoMs > (timeline.frames[0]?.status.atMs ?? Infinity);
   return (
     <section class="story" aria-label={t('What happens')}>
       <ol>
@@ -56,18 +64,14 @@ export function Story({ status }: { status: ClusterStatus }) {
             {text}
           </li>
         ))}
-        {failover === undefined && controlsNodes.value && (
+        {failover === undefined && !isReplaying && controlsNodes.value && (
           <li class="invitation">
             {t('Switch on the traffic, and kill the leader. What will the others do?')}
           </li>
         )}
       </ol>
-      {failover !== undefined && findLeader(status) !== undefined && !isOverEtcd.value && (
-        <button
-          type="button"
-          class="text"
-          onClick={() => replay(...failoverSpan(failover, status.atMs))}
-        >
+      {canReplay && !isReplaying && !isOverEtcd.value && (
+        <button type="button" class="text" onClick={() => replay(failover, status.atMs)}>
           <Icon name="play" /> {t('Replay the election in slow motion')}
         </button>
       )}

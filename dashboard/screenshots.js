@@ -15,16 +15,13 @@ const { fill, SERVICES } = await import('../dist/testing/browser/data-sets.js');
 
 const OUT = 'docs/pictures';
 const FRAME_MS = 100;
-/** The parts of the animation: from and to in ms after the failure, and how many times slower it plays. */
-const scenes = (failoverMs) => [
-  [-2_500, 0, 1],
-  [0, failoverMs + 100, 10],
-  [failoverMs + 100, failoverMs + 3_800, 1],
-];
+/** The smallest window in which the picture has its full size. */
+const viewport = { width: 1_140, height: 680 };
 
 mkdirSync(OUT, { recursive: true });
 const browser = await launch();
-await withDashboard(filmFailover);
+for (const colorScheme of ['light', 'dark'])
+  await withDashboard((_relevo, open) => filmFailover(open, colorScheme));
 await withDashboard(async (relevo, open) => {
   await fill(relevo, SERVICES);
   const [key, value] = SERVICES.pairAt(6);
@@ -46,59 +43,46 @@ async function withDashboard(body) {
   await withCluster({ timers: 'shipped', control }, async ({ cluster, connect }) => {
     await control.serve(cluster);
     const url = `http://127.0.0.1:${cluster.proxies[0].httpPort}/#token=${control.token}`;
-    await body(await connect(), () => WatchedPage.open(browser, url));
+    await body(await connect(), (options) => WatchedPage.open(browser, url, options));
   }).finally(() => control.close());
 }
 
-/** Kills the leader under load, and then takes the frames from the dashboard's own history. */
-async function filmFailover(relevo, open) {
-  const watched = await open();
+/** Films the window in real time, while it presses the buttons that a user would. */
+async function filmFailover(open, colorScheme) {
+  const watched = await open({ colorScheme, viewport });
   const { page } = watched;
   await page.getByText('3 of 3 healthy').waitFor();
-  const requests = [];
-  const load = setInterval(() => {
-    const count = requests.length;
-    requests.push(count % 8 === 0 ? relevo.put('x', String(count / 8)) : relevo.get('x'));
-  }, 12);
+  await page.getByLabel('Steady traffic').check();
   await page.waitForTimeout(3_000);
+  const stopFilming = await startFilming(page);
+  await page.waitForTimeout(2_000);
   await watched.press('Kill the leader');
-  await page.waitForTimeout(5_000);
-  clearInterval(load);
-  // A failed request ends this script.
-  await Promise.all(requests);
-  const { status } = await (await page.request.get(new URL('/api/state', page.url()).href)).json();
-  const { agoMs, durationMs } = status.proxies[0].lastHold;
-  const failedAt = status.atMs - agoMs - durationMs;
-  const moments = scenes(durationMs).flatMap(([from, to, slowdown]) => {
-    const stepMs = FRAME_MS / slowdown;
-    return Array.from(
-      { length: (to - from) / stepMs },
-      (_, step) => failedAt + from + step * stepMs,
-    );
-  });
-  // A step into the past brings up the time slider. This is the smallest window in which the picture has its full size.
-  await page.keyboard.press('ArrowLeft');
-  await page.setViewportSize({ width: 1_140, height: 650 });
-  for (const colorScheme of ['light', 'dark']) {
-    await page.emulateMedia({ colorScheme });
-    const frames = [];
-    for (const ms of moments) frames.push(await takeFrame(page, ms));
-    writeGif(frames, join(OUT, `failover-${colorScheme}.gif`));
-  }
-  await watched.close();
+  await page.waitForTimeout(2_000);
+  await watched.press('Replay the election in slow motion');
+  await page.getByRole('heading', { name: 'replay' }).waitFor();
+  await page.getByText(/answered, 0 failed/).waitFor();
+  await page.waitForTimeout(2_500);
+  const frames = stopFilming();
+  await watched.end();
+  writeGif(frames, join(OUT, `failover-${colorScheme}.gif`));
 }
 
-async function takeFrame(page, ms) {
-  await page.getByLabel('shown moment').evaluate((slider, value) => {
-    slider.value = value;
-    slider.dispatchEvent(new Event('input'));
-  }, ms);
-  const stage = page.locator('main');
-  // The animations of the style sheet are off. This moves the dots on the routes with the time of the frame.
-  await stage.evaluate((element, value) => {
-    for (const flow of element.querySelectorAll('.flow')) flow.style.strokeDashoffset = -value / 16;
-  }, ms);
-  return page.screenshot({ clip: await stage.boundingBox() });
+/** Resolves with a function that stops the film, and returns one PNG for each `FRAME_MS`. */
+async function startFilming(page) {
+  const frames = [];
+  let shown;
+  const session = await page.context().newCDPSession(page);
+  session.on('Page.screencastFrame', ({ data, sessionId }) => {
+    shown = Buffer.from(data, 'base64');
+    // The page may have closed since.
+    session.send('Page.screencastFrameAck', { sessionId }).catch(() => undefined);
+  });
+  await session.send('Page.startScreencast', { format: 'png' });
+  const timer = setInterval(() => shown && frames.push(shown), FRAME_MS);
+  return () => {
+    clearInterval(timer);
+    return frames;
+  };
 }
 
 function writeGif(frames, file) {

@@ -57,6 +57,10 @@ export const CLUSTER_TEXTS = {
     'Se perdió el líder {name}: sus conexiones se cerraron.',
     'Le leader {name} a disparu : ses connexions se sont fermées.',
   ],
+  'The leader {name} lost contact with the majority.': [
+    'El líder {name} perdió el contacto con la mayoría.',
+    'Le leader {name} a perdu le contact avec la majorité.',
+  ],
   'The leader {name} handed over.': [
     'El líder {name} cedió el puesto.',
     'Le leader {name} a passé la main.',

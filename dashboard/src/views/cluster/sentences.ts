@@ -12,6 +12,7 @@ import { failoverSpan, OUTAGE_MS } from '../../state/elections.js';
 const CAUSES: Readonly<Record<string, Text>> = {
   silence: 'The leader {name} stopped answering.',
   'connection-closed': 'The leader {name} was lost: its connections closed.',
+  'no-quorum': 'The leader {name} lost contact with the majority.',
   handover: 'The leader {name} handed over.',
 };
 

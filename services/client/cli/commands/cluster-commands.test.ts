@@ -463,7 +463,7 @@ describe('history', () => {
     expect(await world.run('history', 'a')).toMatchObject({
       exit: 0,
       out: '2\t-\t-\tcreated a = v1\n3\t-\t-\tchanged a = v2\n4\t-\t-\tcreated ab = v3\n6\t-\t-\tdeleted 2 keys: a, ab\n',
-      err: 'You can go back to revision 1, the empty store.\nTo undo a change: relevo undo --prefix a\n',
+      err: 'The history is complete: nothing is compacted.\nTo undo a change: relevo undo --prefix a\n',
     });
   });
 

@@ -309,6 +309,49 @@ test('a key that got a lease by mistake comes back after the lease has ended', a
   expect(await state()).toBe('a=1');
 });
 
+describe('a key that got a time to live by mistake comes back', () => {
+  const commandsIn = (text: string) => text.match(/(?<=^ +relevo ).*/gm) ?? [];
+
+  beforeEach(async () => {
+    await write('a=1');
+    world.input = (await run('export')).bytes;
+    await client.put('a', '2', { ttl: 600 });
+  });
+
+  test('with the commands of the menu', async () => {
+    for (const line of commandsIn((await run('undo')).out))
+      expect(await run(`${line} --yes`)).toMatchObject({ exit: 0 });
+    expect(await client.get('a')).toMatchObject({ text: '1', lease: 0 });
+  });
+
+  test.each(['undo --rev 3', 'undo a --since 3', 'import -'])(
+    'with the advice of %s',
+    async (line) => {
+      for (const step of commandsIn((await run(`${line} --yes`)).err)) await run(step);
+      expect(await run(`${line} --yes`)).toMatchObject({ exit: 0 });
+      expect(await client.get('a')).toMatchObject({ text: '1', lease: 0 });
+    },
+  );
+});
+
+test.each(['undo --rev 3 --yes', 'undo session/', 'undo'])(
+  '%s names a command that shows a deleted key with a lease',
+  async (line) => {
+    await client.put('session/1', 'ada', { ttl: 600 });
+    await client.delete({ prefix: 'session/' });
+    const { exit, err } = await run(line);
+    expect(exit).toBe(1);
+    expect((await run(err.split(': relevo ').at(-1) ?? '')).out).toContain('session/1 = ada');
+  },
+);
+
+test('the menu of a new key does not speak of going back to an empty store', async () => {
+  await write('a=1');
+  expect((await run('undo a')).err).toBe(
+    'To see more, also keys with a lease: relevo history a --diff\n',
+  );
+});
+
 test('nothing is written if the plan cannot be saved', async () => {
   await write('a=1');
   writeFileSync(world.planDirectory, '');

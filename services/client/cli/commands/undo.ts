@@ -7,11 +7,11 @@ import type { Invocation } from '../invocation.js';
 import { FIRST_REVISION, parseMoment, type Moment } from '../moment.js';
 import { askForChoice, offerChoices, toArguments } from '../undo/choices.js';
 import { planUndo, type Mistake, type MistakeOptions } from '../undo/mistake.js';
-import { planSteps } from '../undo/plan.js';
+import { blockedKeys, planSteps } from '../undo/plan.js';
 import { addPlanOptions, readCluster, runPlan, type PlanOptions } from '../undo/run-plan.js';
 import { SavedPlan } from '../undo/saved-plan.js';
 import { ALL_KEYS, parseScope, type Scope, type ScopeOptions } from '../undo/scope.js';
-import { formatUndo } from '../undo/undo-command.js';
+import { formatHistory, formatUndo } from '../undo/undo-command.js';
 
 const EXAMPLES = `
 Examples:
@@ -163,6 +163,11 @@ async function undoMistake(
       'key' in scope
         ? `For all keys that start with this text: ${formatUndo(invocation, words, { prefix: scope.key })}`
         : `Check the keys and the moment, with its time zone. To see the changes: ${formatUndo(invocation, [], scope)}`,
+    );
+  } else if (plan.edits.length + blockedKeys(plan).length === 0) {
+    const command = formatHistory(invocation, scope);
+    invocation.print.note(
+      `A key with a lease or a time to live belongs to its program, which must write it again. To see the values: ${command}`,
     );
   }
   return plan.edits.length === 0 ? ExitCode.negative : exit;

@@ -1,12 +1,14 @@
 /** `relevo undo` without options: shows the recent changes, and offers the likely mistakes among them. */
 import { Interrupted } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
+import { adviseOnLeases, LEASED_KEYS_MAX } from './leased-keys.js';
 import type { Mistake } from './mistake.js';
+import { hasLease } from './plan.js';
 import { formatKeyCount, formatKey } from './preview.js';
 import { listRevisions, type StampedRevision } from './revision-list.js';
 import { describeOldest, printRevisionTable } from './revision-table.js';
 import type { Scope } from './scope.js';
-import { formatUndo } from './undo-command.js';
+import { formatHistory, formatUndo } from './undo-command.js';
 import { FIRST_REVISION } from '../moment.js';
 
 const SHOWN_REVISIONS = 10;
@@ -21,6 +23,8 @@ export interface Choice {
   readonly text: string;
   readonly scope: Scope;
   readonly mistake: Mistake;
+  /** The revisions that the choice undoes. */
+  readonly revisions: readonly StampedRevision[];
 }
 
 /** Prints the changes and the choices. A key that has no changes is taken as a prefix. */
@@ -36,10 +40,7 @@ export async function offerChoices(invocation: Invocation, scope: Scope): Promis
   const searched = list.more ? await listRevisions(invocation, scope, onlyDeletions) : list;
   const deletions = searched.revisions.filter(({ counts }) => counts.deleted > 0);
   const choices = findChoices(scope, revisions, deletions);
-  const offers = choices.map(({ text, mistake }) => ({
-    text,
-    command: formatUndo(invocation, toArguments(mistake), scope),
-  }));
+  const offers = await Promise.all(choices.map((choice) => toOffer(invocation, choice)));
   if (print.isJson) {
     print.json({ choices: offers });
     return choices;
@@ -47,9 +48,11 @@ export async function offerChoices(invocation: Invocation, scope: Scope): Promis
   if (revisions.length === 0)
     print.note('The history has no change of such a key without a lease.');
   else printRevisionTable(invocation, revisions.slice(-SHOWN_REVISIONS));
-  print.note(`${describeOldest(list)} history shows more, also keys with a lease.`);
-  for (const [at, { text, command }] of offers.entries()) {
+  if (list.oldest.revision > FIRST_REVISION) print.note(describeOldest(list));
+  print.note(`To see more, also keys with a lease: ${formatHistory(invocation, scope)}`);
+  for (const [at, { text, advice, command }] of offers.entries()) {
     print.line(`${at + 1}. ${text}`);
+    for (const line of advice ?? []) print.line(`   ${line}`);
     print.line(`     ${command}`);
   }
   if (revisions.length > 1)
@@ -59,6 +62,21 @@ export async function offerChoices(invocation: Invocation, scope: Scope): Promis
   if (revisions.length === 0 && list.oldest.revision > FIRST_REVISION)
     print.note('For an older mistake, add --since and --archive, or import a backup.');
   return choices;
+}
+
+/** Returns the command of a choice. If the mistake gave a key a lease that it still has, `advice` has the step before it. */
+async function toOffer(invocation: Invocation, { text, scope, mistake, revisions }: Choice) {
+  const client = await invocation.client();
+  const reads = revisions
+    .flatMap(({ changes }) => changes)
+    .filter((change) => change.kind === 'put' && hasLease(change.pair))
+    .slice(0, LEASED_KEYS_MAX)
+    .map(({ key }) => client.get(key, invocation.callOptions()));
+  const keys = (await Promise.all(reads)).flatMap((pair) =>
+    pair && hasLease(pair) ? [pair.key] : [],
+  );
+  const advice = keys.length > 0 ? adviseOnLeases(invocation, keys) : undefined;
+  return { text, advice, command: formatUndo(invocation, toArguments(mistake), scope) };
 }
 
 /** Returns undefined if the person at the terminal chooses none. Throws Interrupted at Ctrl+C. */
@@ -98,7 +116,7 @@ function findChoices(
     const preposition = kind === 'revision' ? 'at' : 'since';
     const when = time === null ? '' : ` ${preposition} ${time.toISOString()}`;
     const mistake = kind === 'revision' ? { kind, revision } : { kind, since: revision };
-    choices.push({ text: `${text}${when}: ${sampleKeys(revisions)}`, scope, mistake });
+    choices.push({ text: `${text}${when}: ${sampleKeys(revisions)}`, scope, mistake, revisions });
   };
   offer('revision', 'Undo the last change', [last]);
 

@@ -47,6 +47,10 @@ export interface Plan {
 
 export const hasLease = (entry: Entry | null): boolean => (entry?.lease ?? 0) !== 0;
 
+/** Returns the keys that should get a value without a lease, but have a lease now. */
+export const blockedKeys = ({ leased }: Plan): Buffer[] =>
+  leased.filter(({ target }) => target !== null && !hasLease(target)).map(({ key }) => key);
+
 /** Plans to make the keys of the scope equal to `state`. */
 export async function planState(
   invocation: Invocation,

@@ -36,8 +36,7 @@ export function describeChange(change: Change): string {
 }
 
 export function describeOldest({ oldest }: RevisionList): string {
+  if (oldest.revision === FIRST_REVISION) return 'The history is complete: nothing is compacted.';
   const time = oldest.time === null ? '' : ` (${oldest.time.toISOString()})`;
-  const rest =
-    oldest.revision === FIRST_REVISION ? ', the empty store' : '; older ones are compacted';
-  return `You can go back to revision ${oldest.revision}${time}${rest}.`;
+  return `You can go back to revision ${oldest.revision}${time}; older ones are compacted.`;
 }

@@ -4,7 +4,8 @@ import type { Command as Parser } from 'commander';
 import { ExitCode, exitCodeForError, PreconditionFailed } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { parsePositiveNumber } from '../option-values.js';
-import { hasLease, type Plan } from './plan.js';
+import { adviseOnLeases } from './leased-keys.js';
+import { blockedKeys, type Plan } from './plan.js';
 import { formatKeyCount, countPlan, describePlan, formatKey, summarizePlan } from './preview.js';
 import { orderForQuota } from './quota.js';
 import { SavedPlan } from './saved-plan.js';
@@ -82,6 +83,9 @@ export async function runPlan(
   // Before a question, the preview goes to standard error, so that a pipe cannot hide it.
   const preview = (line: string) => (yes || dryRun ? show(invocation, line) : print.note(line));
   for (const line of describePlan(plan, dryRun === true)) preview(line);
+  const advice = adviseOnLeases(invocation, blockedKeys(plan));
+  for (const line of advice) print.note(line);
+  if (advice.length > 0) print.note('Then repeat this command.');
   const { clusterId, node, overEtcd } = await readCluster(
     invocation,
     await readRevision(invocation, plan),
@@ -107,9 +111,9 @@ export async function runPlan(
  * Returns the exit code 1 if a key does not get its value. A value with a lease does not count, because it belongs to a
  * running program.
  */
-function exitCodeForPlan({ conflicts, leased, isPartial }: Plan): ExitCode {
-  const isBlocked = leased.some(({ target }) => target !== null && !hasLease(target));
-  return conflicts.length > 0 || isBlocked || isPartial ? ExitCode.negative : ExitCode.ok;
+function exitCodeForPlan(plan: Plan): ExitCode {
+  const isBlocked = blockedKeys(plan).length > 0;
+  return plan.conflicts.length > 0 || isBlocked || plan.isPartial ? ExitCode.negative : ExitCode.ok;
 }
 
 /** Prints a line for people. The line goes to standard error if standard output has a format for programs. */

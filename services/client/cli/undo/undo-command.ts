@@ -1,12 +1,25 @@
-/** Builds the `undo` commands that the command line prints. */
+/** Builds the commands that the advice about an undo prints. */
 import { shellQuote } from '#core/text/shell-quote.js';
 import type { Invocation } from '../invocation.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Scope } from './scope.js';
 
-/** Returns `relevo undo SCOPE WORDS` for a shell. It reaches the same cluster as this invocation. */
-export function formatUndo(
+export const formatUndo = (
+  invocation: Invocation,
+  words: readonly (string | number)[],
+  scope?: Scope,
+): string => formatCommand(invocation, 'undo', words, scope);
+
+/** `history` takes a prefix as its argument, and shows all keys without one. */
+export function formatHistory(invocation: Invocation, scope: Scope): string {
+  const key = 'key' in scope ? scope.key : scope.prefix;
+  return formatCommand(invocation, 'history', ['--diff'], key.length > 0 ? { key } : undefined);
+}
+
+/** Returns `relevo NAME SCOPE WORDS` for a shell. It reaches the same cluster as this invocation. */
+export function formatCommand(
   { cli, settings }: Invocation,
+  name: 'undo' | 'del' | 'history',
   words: readonly (string | number)[],
   scope?: Scope,
 ): string {
@@ -15,7 +28,7 @@ export function formatUndo(
     ...words.map(String),
     ...settings.connectionFlags,
   ];
-  return `${cli.command} undo ${all.map(shellQuote).join(' ')}`;
+  return `${cli.command} ${name} ${all.map(shellQuote).join(' ')}`;
 }
 
 function scopeWords(scope: Scope): string[] {

@@ -32,6 +32,12 @@ export function fileName({ folder, id }: Pick<Series, 'folder' | 'id'>, number: 
   return folder === NO_FOLDER ? name : `${folder}/${name}`;
 }
 
+/** Returns the number of a file in its series, or null if no file of an archive has such a name. */
+export function numberInSeries(name: string): number | null {
+  const number = FILE_NAME.exec(name)?.[3];
+  return number === undefined ? null : Number(number);
+}
+
 export const lastFileOf = ({ sizes }: Series): number => [...sizes.keys()].at(-1) ?? BASE_FILE;
 
 /** Returns the series of each life by its folder, the oldest first. Files with other names are ignored. */

@@ -14,6 +14,7 @@ import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { databaseOf, putAt } from '#core/kv/etcd-snapshot/testing/databases.js';
 import { ExitCode } from '../exit-code.js';
+import { splitWords } from '../prompt/shell-words.js';
 import { TestWorld } from '../testing/test-world.js';
 
 const FIXTURE = '../../../../core/kv/etcd-snapshot/testing/etcd-3.7.db.gz';
@@ -204,4 +205,46 @@ test('a restore leaves the lock.json of another program alone', async () => {
   const { exit, err } = await restore(SNAPSHOT, 1);
   expect([exit, err]).toEqual([2, expect.stringContaining('is not empty')]);
   expect(readFileSync(lock, 'utf8')).toBe('{"mine":1}');
+});
+
+test.each(['.', '..', 'log', 'snapshots', 'vote.json'])(
+  'a restore of %s in the directory of a node creates nothing, and names a command that reads it',
+  async (part) => {
+    await restore(SNAPSHOT, 1);
+    const { exit, err } = await restoreFrom(join(world.userDirectory, 'node-1', part), 2);
+    expect(exit).toBe(ExitCode.usage);
+    expect(readdirSync(world.userDirectory)).not.toContain('node-2');
+    const next = await world.run(...splitWords(err.split(': relevo ').at(-1) ?? ''));
+    expect([next.exit, next.out]).toEqual([0, expect.stringContaining('--new-cluster')]);
+  },
+);
+
+test('a snapshot or a backup in the directory of a node can be restored', async () => {
+  await restore(SNAPSHOT, 1);
+  const node = join(world.userDirectory, 'node-1');
+  await world.run('recover', node, join(node, 'nightly.jsonl'));
+  for (const file of ['nightly.jsonl', 'snapshots/00000000000000000001.jsonl']) {
+    expect(await restoreFrom(join(node, file), 2)).toMatchObject({ exit: 0 });
+    rmSync(join(world.userDirectory, 'node-2'), { recursive: true });
+  }
+});
+
+test('a restore of a copy of keys.txt names a command that writes its keys', async () => {
+  const { err } = await restore(Buffer.from('# revision 2\na = 1\n'), 1);
+  await world.run(...splitWords(err.split(': relevo ').at(-1) ?? ''), '--yes');
+  const { out } = await world.run('get', 'a');
+  await world.close();
+  expect(out).toBe('1\n');
+});
+
+test.each([
+  ['00000001-00000000.jsonl', ExitCode.ok],
+  ['00000001-00000001.jsonl', ExitCode.usage],
+])('a restore of the file %s of an archive names its folder', async (name, expected) => {
+  await restore(SNAPSHOT, 1);
+  const file = join(world.userDirectory, name);
+  await world.run('recover', join(world.userDirectory, 'node-1'), file);
+  const { exit, err } = await restoreFrom(file, 2);
+  expect(exit).toBe(expected);
+  expect(splitWords(err.split('folder instead: ')[1] ?? '')).toEqual([world.userDirectory]);
 });

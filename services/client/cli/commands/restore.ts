@@ -12,6 +12,7 @@ import { BackupReader } from '../backup/backup-reader.js';
 import { EtcdSnapshotFile } from '../backup/etcd-snapshot-file.js';
 import { createCluster, describeStart, type WriteState } from '../backup/new-cluster.js';
 import { withPlainFile } from '../backup/plain-file.js';
+import { refuseWrongSource } from '../backup/wrong-source.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { checkSize, listOmissions } from '../backup/restore-checks.js';
 import type { Invocation } from '../invocation.js';
@@ -66,6 +67,7 @@ export const restore: Command<[string, string?], RestoreOptions> = {
         `cannot read ${file}: there is no such backup or archive. To bring back keys in a running cluster, use: ${invocation.cli.command} undo`,
       );
     }
+    if (file !== '-' && existsSync(file)) await refuseWrongSource(invocation, file);
     const argv = [
       // These flags only satisfy the validation of a node's network settings. This command opens no port.
       '--plaintext=all',

@@ -8,10 +8,11 @@ import process from 'node:process';
 import { promisify } from 'node:util';
 import { Command } from 'commander';
 import { Relevo } from '#services/client/index.js';
-import { Load, readReplica, until } from '#tools/cluster/index.js';
+import { until } from '#tools/cluster/index.js';
+import { Load } from '../load/load.js';
 import { isPortFree } from '#tools/cluster/ports.js';
-import type { LoadRecord } from '#tools/cluster/smoke/load-record.js';
-import { verifyData } from '#tools/cluster/smoke/verdict.js';
+import type { LoadRecord } from '../load/load-record.js';
+import { readReplica, verifyData } from '../load/verdict.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
 
 const ENDPOINT = '127.0.0.1:2379';

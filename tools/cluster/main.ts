@@ -29,7 +29,6 @@ import { checkExercises, exerciseWarning } from './exercise.js';
 import { parseStartOptions, type StartOptions } from './options.js';
 import { createLauncher } from './prompt/launcher.js';
 import { smoke } from './smoke/smoke.js';
-import { smokeLines } from './smoke/smoke-report.js';
 import { wrapLines } from './wrap.js';
 import { handleHangup, onSignals } from '#runtime/lifecycle/signals.js';
 
@@ -185,11 +184,12 @@ async function runSmoke(options: StartOptions): Promise<number> {
       printLine(`${((performance.now() - startedMs) / 1_000).toFixed(1).padStart(6)} s  ${text}`);
     },
   );
-  const report = await Promise.race([run, shutdown.requested]);
+  const reasons = await Promise.race([run, shutdown.requested]);
   // The child processes end with this process (ClusterProcess).
-  if (report === undefined) return ExitCode.interrupted;
-  for (const line of smokeLines(report)) printLine(line);
-  const passed = report.reasons.length === 0;
+  if (reasons === undefined) return ExitCode.interrupted;
+  for (const reason of reasons) printLine(`smoke: FAILED: ${reason}`);
+  const passed = reasons.length === 0;
+  if (passed) printLine('smoke: passed');
   if (isTemporary && passed) rmSync(dataDirectory, { recursive: true, force: true });
   else printLine(`data and logs: ${dataDirectory}`);
   return passed ? ExitCode.ok : ExitCode.negative;

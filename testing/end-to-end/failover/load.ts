@@ -1,6 +1,7 @@
 /** Callers that write and read while a test breaks the cluster. */
-import { Load, type Cluster } from '#tools/cluster/index.js';
-import { verifyReplicas } from '#tools/cluster/smoke/verdict.js';
+import type { Cluster } from '#tools/cluster/index.js';
+import { Load } from '../../load/load.js';
+import { verifyReplicas } from '../../load/verdict.js';
 import { afterTest, followersOf, until, type Fixture } from '../fixture.js';
 
 const CALLERS = 10;

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { COMMITTED, IDENTITY, KEYS, segmentPath } from '#core/storage/paths.js';
 import { DESTROYING, SPARING } from '#services/node/process/testing/edits.js';
-import { readReplica } from '#tools/cluster/index.js';
+import { readReplica } from '../../load/verdict.js';
 import { posixTest } from '../../jest/needs.js';
 import { ONE_NODE, ownCluster, until } from '../fixture.js';
 import { logOf } from '../processes.js';

@@ -1,141 +1,130 @@
-/** The smoke test: starts a cluster, writes with many callers, kills the leader, and checks that nothing was lost. */
-import { setTimeout as pause } from 'node:timers/promises';
+/**
+ * The smoke test kills the leader while `relevo probe` writes, and then compares the files of the nodes. The probe
+ * decides whether a write failed, was lost, or was applied twice.
+ */
+import { Connections } from '#services/client/cli/connections.js';
+import {
+  COMMANDS,
+  ExitCode,
+  settingsForEndpoints,
+  terminalEnvironment,
+} from '#services/client/cli/index.js';
+import { runLine } from '#services/client/cli/prompt/run-line.js';
+import type { RelevoClient } from '#services/client/index.js';
 import { Cluster, type ClusterOptions } from '../cluster.js';
-import { waitForEqualFiles, type EqualFiles } from './data-equality.js';
-import { describeEnd, endNode, type EndReport } from '../failover.js';
-import { Load } from './load.js';
-import type { LoadRecord } from './load-record.js';
-import { verifyReplicas, type Verdict } from './verdict.js';
+import { ClusterError } from '../error.js';
+import { describeEnd, endNode } from '../failover.js';
+import { poll } from '../until.js';
+import { waitForEqualFiles } from './data-equality.js';
 
-export interface SmokeOptions extends ClusterOptions {
-  readonly callers?: number;
-  readonly writesPerSecond?: number;
-  /** How long the load runs before the kill, and after the takeover. */
-  readonly phaseMs?: number;
-}
+type Log = (line: string) => void;
 
-export interface SmokeReport {
-  readonly record: LoadRecord;
-  readonly end: EndReport;
-  readonly writesPerSecond: number;
-  /** The longest period without an acknowledged write, in the whole load. */
-  readonly outageMs: number;
-  readonly verdict: Verdict;
-  readonly files: EqualFiles | null;
-  /** The reasons for a failure; empty if the test passed. */
-  readonly reasons: readonly string[];
-}
-
-export type Log = (text: string) => void;
-
-const CALLERS = 100;
-const CONNECTIONS = 4;
-const WRITES_PER_SECOND = 2_000;
-const PHASE_MS = 2_500;
+const PREFIX = 'smoke/';
+/** The probe makes this many writes before the kill, and again after it. */
+const WRITES_PER_PHASE = 50;
+const REQUEST_MS_MAX = 30_000;
 const EQUAL_FILES_MS_MAX = 15_000;
 
-export async function smoke(options: SmokeOptions, log: Log): Promise<SmokeReport> {
+/** Starts a cluster, runs `checkFailover`, and stops the cluster. */
+export async function smoke(options: ClusterOptions, log: Log): Promise<string[]> {
   log('starting the cluster');
-  // The last check needs a snapshot, however much the load has written.
+  // The last check needs a snapshot, however much the probe has written.
   const environment = { ...options.environment, QUIET_SNAPSHOT: '2s' };
   const cluster = await Cluster.start({ ...options, environment });
   try {
-    return await exercise(cluster, options, log);
+    return await checkFailover(cluster, log);
   } finally {
     log('stopping the cluster');
     await cluster.stopAll();
   }
 }
 
-async function exercise(cluster: Cluster, options: SmokeOptions, log: Log): Promise<SmokeReport> {
-  const leader = await cluster.leader();
-  if (leader === null) throw new Error('there is no leader, although all nodes are ready');
-  log(`ready: ${cluster.nodes.map(({ name }) => name).join(', ')}; ${leader} leads`);
-  const { record, end, writesPerSecond } = await killUnderLoad(cluster, leader, options, log);
-  log(
-    `load finished: ${record.writesAcknowledged} writes acknowledged, ${record.reads} reads, ` +
-      `${record.failures.length} failed`,
-  );
-  if (cluster.node(leader).process.state === 'stopped') await cluster.start(leader);
-  await cluster.waitUntilReady();
-  log(`${leader} is back; checking the data of all nodes`);
-  const verdict = await verifyReplicas(cluster, record);
-  log('waiting for equal snapshots');
-  const keys = [...record.puts].filter(([, put]) => put === 'acknowledged').map(([key]) => key);
-  const comparison = await waitForEqualFiles(cluster.nodes, keys, EQUAL_FILES_MS_MAX);
-  const outageMs = record.longestGapMs;
-  const files = comparison.equal;
-  const reasons = listFailures(
-    record,
-    verdict,
-    comparison.equal === null ? comparison.found : null,
-  );
-  return { record, end, writesPerSecond, outageMs, verdict, files, reasons };
-}
-
-interface KillResult {
-  readonly record: LoadRecord;
-  readonly end: EndReport;
-  /** The rate before the kill. */
-  readonly writesPerSecond: number;
-}
-
-async function killUnderLoad(
-  cluster: Cluster,
-  leader: string,
-  options: SmokeOptions,
-  log: Log,
-): Promise<KillResult> {
-  const callers = options.callers ?? CALLERS;
-  const clients = await Promise.all(
-    Array.from({ length: Math.min(CONNECTIONS, callers) }, () => cluster.connect({ name: 'load' })),
-  );
-  const prober = await cluster.connect({ name: 'probe' });
-  const load = new Load({
-    clients,
-    callers,
-    writesPerSecond: options.writesPerSecond ?? WRITES_PER_SECOND,
-    prefix: `smoke/${Date.now().toString(36)}/`,
-  });
+/** Returns the reasons for a failure, or none if the test has passed. Rejects if the cluster stops serving. */
+export async function checkFailover(cluster: Cluster, log: Log): Promise<string[]> {
+  const client = await cluster.connect({ name: 'smoke', timeoutMs: REQUEST_MS_MAX });
   try {
-    load.start();
-    const startedMs = performance.now();
-    await pause(options.phaseMs ?? PHASE_MS);
-    const writesPerSecond = load.record.rate(startedMs, performance.now());
-    log(`${Math.round(writesPerSecond)} writes/s from ${callers} callers; killing ${leader}`);
-    const end = await endNode(cluster, leader, 'SIGKILL', () => Promise.resolve(prober));
-    log(describeEnd(end));
-    // Without a majority, the killed node must start again. Otherwise the load continues without it.
-    if (!end.majorityLeft) await cluster.start(leader);
-    await pause(options.phaseMs ?? PHASE_MS);
-    return { record: await load.stop(), end, writesPerSecond };
+    const stop = new AbortController();
+    const [exit] = await Promise.all([
+      runProbe(cluster, stop.signal, log),
+      killAndRestartLeader(cluster, client, log).finally(() => stop.abort()),
+    ]);
+    const reasons =
+      exit === ExitCode.ok ? [] : [`the probe has the exit code ${exit}; see its lines above`];
+    return [...reasons, ...(await checkFiles(cluster, client, log))];
   } finally {
-    await load.stop();
-    await Promise.all([...clients, prober].map((client) => client.close()));
+    await client.close();
   }
 }
 
-function listFailures(
-  record: LoadRecord,
-  { lost, doubled, unexpected }: Verdict,
-  unequal: string | null,
-): readonly string[] {
-  const [failure] = record.failures;
-  const reasons: (string | null)[] = [
-    record.writesAcknowledged === 0 ? 'no write was acknowledged' : null,
-    failure === undefined
-      ? null
-      : `${record.failures.length} requests failed; the first: ${failure.code}: ${failure.message}`,
-    some('acknowledged writes were lost', lost),
-    some('writes were applied twice', doubled),
-    some('unexpected writes (never sent, or reported as not done)', unexpected),
-    some('reads that did not see an acknowledged write', record.staleReads),
-    unequal === null ? null : `the snapshots are not equal: ${unequal}`,
-  ];
-  return reasons.filter((reason) => reason !== null);
+/** Runs `relevo probe` until the signal, and returns its exit code. */
+async function runProbe(cluster: Cluster, signal: AbortSignal, log: Log): Promise<ExitCode> {
+  const write = (data: string | Uint8Array): void => {
+    for (const line of Buffer.from(data).toString().split('\n')) if (line !== '') log(line);
+  };
+  const output = { write, isTerminal: false, columns: 80 };
+  // The user's variables and .env may describe another cluster.
+  const { environment, dataDirectory: directory } = cluster;
+  const cli = { ...terminalEnvironment(), environment, directory, stdout: output, stderr: output };
+  const settings = settingsForEndpoints(cluster.endpoints, cli, cluster.tlsDirectory);
+  const connections = new Connections(cli);
+  const line = `probe --prefix ${PREFIX} --rate 1000 --timeout ${REQUEST_MS_MAX}ms`;
+  try {
+    return await runLine(line, { cli, settings, connections, commands: COMMANDS, signal });
+  } finally {
+    await connections.close();
+  }
 }
 
-function some(what: string, found: readonly string[]): string | null {
-  const [first] = found;
-  return first === undefined ? null : `${what}: ${found.length}; the first: ${first}`;
+async function killAndRestartLeader(
+  cluster: Cluster,
+  client: RelevoClient,
+  log: Log,
+): Promise<void> {
+  await waitForWrites(cluster, client);
+  const leader = await cluster.leader(cluster.failoverTimeoutMs);
+  if (leader === null)
+    throw new ClusterError(
+      'not-ready',
+      `there is no leader; the logs are in ${cluster.logDirectory}`,
+    );
+  const end = await endNode(cluster, leader, 'SIGKILL', () => Promise.resolve(client));
+  log(describeEnd(end));
+  // Without a majority, the writes continue only when the killed node is back.
+  if (end.majorityLeft) await waitForWrites(cluster, client);
+  await cluster.start(leader);
+  await cluster.waitUntilReady();
+  log(`${leader} is back`);
+  if (!end.majorityLeft) await waitForWrites(cluster, client);
+}
+
+/** Each write of the probe adds one revision. A slow host may take any time, while the writes continue. */
+async function waitForWrites(cluster: Cluster, client: RelevoClient): Promise<void> {
+  let { revision } = await client.getWithMeta(PREFIX);
+  const wanted = revision + WRITES_PER_PHASE;
+  const readNewer = async (): Promise<number | null> => {
+    const now = await client.getWithMeta(PREFIX);
+    return now.revision > revision ? now.revision : null;
+  };
+  while (revision < wanted) {
+    const newer = await poll(REQUEST_MS_MAX, readNewer);
+    if (newer === null)
+      throw new ClusterError(
+        'not-ready',
+        `no write succeeded for ${REQUEST_MS_MAX / 1_000} s; the logs are in ${cluster.logDirectory}`,
+      );
+    revision = newer;
+  }
+}
+
+/** Returns the reason for a failure, if there is one. */
+async function checkFiles(cluster: Cluster, client: RelevoClient, log: Log): Promise<string[]> {
+  // A snapshot with this key is newer than all writes of the probe.
+  const lastKey = `${PREFIX}end-${Date.now()}`;
+  await client.put(lastKey, '');
+  log('waiting for equal snapshots');
+  const comparison = await waitForEqualFiles(cluster.nodes, [lastKey], EQUAL_FILES_MS_MAX);
+  if (comparison.equal === null) return [`the snapshots are not equal: ${comparison.found}`];
+  const { path, size, sha256 } = comparison.equal;
+  log(`${path} is equal on all nodes: ${size} bytes, SHA-256 ${sha256}`);
+  return [];
 }

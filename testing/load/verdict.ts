@@ -1,6 +1,6 @@
 /** Compares the data of each replica with the results that the clients saw. */
 import type { RelevoClient } from '#services/client/index.js';
-import type { Cluster } from '../cluster.js';
+import type { Cluster } from '#tools/cluster/index.js';
 import type { LoadRecord } from './load-record.js';
 
 const PAGE = 1_000;

@@ -59,10 +59,4 @@ export class LoadRecord {
     }
     return longest;
   }
-
-  /** Acknowledged writes per second in [fromMs, toMs). */
-  rate(fromMs: number, toMs: number): number {
-    const count = this.#acknowledgedMs.filter((at) => at >= fromMs && at < toMs).length;
-    return toMs > fromMs ? (count * 1_000) / (toMs - fromMs) : 0;
-  }
 }

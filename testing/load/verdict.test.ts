@@ -71,7 +71,7 @@ describe('the verdict', () => {
 });
 
 describe('the record of a load', () => {
-  test('knows the longest time without an acknowledged write, and the rate', () => {
+  test('knows the longest time without an acknowledged write', () => {
     let now = 0;
     const load = new LoadRecord('p/', () => now);
     for (const at of [10, 20, 120, 130]) {
@@ -80,7 +80,6 @@ describe('the record of a load', () => {
     }
 
     expect(load.longestGapMs).toBe(100);
-    expect(load.rate(0, 100)).toBe(20);
   });
 
   test('refuses to write a key twice, which would hide a doubled write', () => {

@@ -37,6 +37,8 @@ export interface BackendStatus extends ServerReadings {
   readonly connectionProblems?: ConnectionProblems | undefined;
   /** The nodes that answer, but whose cluster the proxy does not serve. */
   readonly unusedNodes?: readonly NodeReport[];
+  /** The nodes in NODES that answer, but are not members, in the format of NODES. */
+  readonly nonMembers?: string;
   /** All clusters, if the nodes belong to several clusters. Otherwise the list is empty. */
   readonly conflict?: SeenCluster[];
   /** Returns the name that the node has reported, or an empty string. */

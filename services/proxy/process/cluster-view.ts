@@ -16,7 +16,7 @@ export function clusterView(
   { nodes, queued, lastFailover }: RouterView,
 ): ClusterView {
   const now = performance.now();
-  const { unusedNodes = [], conflict = [] } = backend;
+  const { unusedNodes = [], conflict = [], nonMembers = '' } = backend;
   const nodeViews = nodes.map(({ id, state, connected, lastMessageAt, reads, writes }) => {
     const address = backend.list.find((node) => node.id === id)?.address ?? '';
     const unused = unusedNodes.find((node) => node.state.nodeId === id);
@@ -41,6 +41,7 @@ export function clusterView(
     clockMs: Date.now(),
     connectionProblems: backend.connectionProblems,
     ...ofSeveralClusters,
+    ...(nonMembers !== '' && { nonMembers }),
     ...(lastFailover && { lastFailover: failoverStatus(lastFailover, now) }),
   };
 }

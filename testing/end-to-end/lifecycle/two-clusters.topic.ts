@@ -1,5 +1,7 @@
 /** Lost hosts return after a recovery. The simulator has the other orders (simulator/cluster/cluster-replacement). */
 import { execSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import { splitWords } from '#services/client/cli/prompt/shell-words.js';
 import { outputOf, ownCluster, relevo as command, until, untilLive } from '../fixture.js';
 import { changeSettings, logOf } from '../processes.js';
 
@@ -53,4 +55,35 @@ test('no restart undoes a recovery, and the commands say how to end the old clus
     execSync(line);
   await until('the proxy serves', async () => (await asRoot('get', 'after')).status === 0);
   expect(await relevo('cluster')).toMatchObject({ status: 0, err: '' });
+});
+
+test('the doctor names the nodes that a recovery has left out, and commands that add them', async () => {
+  const { cluster, connect, relevo, directory } = await ownCluster({});
+  await (await connect()).put('a', '1');
+  await (await connect('ada')).get('a');
+  for (const { name } of cluster.nodes) await cluster.kill(name);
+  await outputOf(command(['recover', cluster.node('ada').dataDirectory, '--new-cluster']));
+  for (const node of cluster.nodes) {
+    if (node.name !== 'ada') rmSync(node.dataDirectory, { recursive: true });
+    changeSettings(node, { CLUSTER_STATE: 'existing' });
+    await cluster.start(node.name);
+  }
+
+  const environment = { NODES: cluster.environment.RELEVO_NODES };
+  await until('the nodes themselves show the cause', async () => {
+    const viaNodes = await command(['doctor', '--as', 'proxy'], { directory, environment });
+    return viaNodes.status === 1 && viaNodes.out.match(/is not a member/g)?.length === 2;
+  });
+  // An empty node starts again when it has found its cluster, and the proxy must then connect again.
+  await until('the proxy sees both nodes', async () => {
+    const { nonMembers, health } = await cluster.status();
+    return health.serves && nonMembers?.split(',').length === 2;
+  });
+  const { status, out } = await relevo('doctor');
+  expect(status).toBe(1);
+  expect(out).toMatch(/member promote.*member promote/s);
+  for (const [, words = ''] of out.matchAll(/`[^`]* (member (?:add|promote) [^`]*)`/g))
+    await outputOf(relevo(...splitWords(words)));
+  await until('all vote', async () => (await cluster.status()).health.votersCounted === 3);
+  expect((await cluster.status()).nonMembers).toBeUndefined();
 });

@@ -101,6 +101,8 @@ export interface ClusterResponse {
   conflict?: ClusterConflict | undefined;
   /** True if the nodes are the members of an etcd cluster. */
   overEtcd?: boolean | undefined;
+  /** The nodes in a proxy's NODES that answer, but are not members, in the format of NODES. It is absent if there are none. */
+  nonMembers?: string | undefined;
 }
 
 export interface ClusterConflict {
@@ -626,6 +628,7 @@ function createBaseClusterResponse(): ClusterResponse {
     archive: undefined,
     conflict: undefined,
     overEtcd: undefined,
+    nonMembers: undefined,
   };
 }
 
@@ -663,6 +666,9 @@ export const ClusterResponse: MessageFns<ClusterResponse> = {
     }
     if (message.overEtcd !== undefined) {
       writer.uint32(88).bool(message.overEtcd);
+    }
+    if (message.nonMembers !== undefined) {
+      writer.uint32(98).string(message.nonMembers);
     }
     return writer;
   },
@@ -766,6 +772,14 @@ export const ClusterResponse: MessageFns<ClusterResponse> = {
             }
 
             message.overEtcd = reader.bool();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.nonMembers = reader.string();
             continue;
           }
         }

@@ -14,6 +14,7 @@ import {
 } from '#runtime/config/index.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import { nodeProfiles, proxyProfiles, TlsProblem } from '#runtime/tls/index.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 import type { Invocation } from '../invocation.js';
 import { checkArchive } from '../doctor/archive.js';
 import { checkCertificates, tryLoadProfiles, type Profiles } from '../doctor/certificates.js';
@@ -22,6 +23,7 @@ import {
   checkClock,
   checkHealth,
   checkIdentity,
+  checkNonMembers,
   combineNodeViews,
   currentNodes,
   findName,
@@ -157,9 +159,12 @@ async function checkEtcd(etcd: EtcdBackend): Promise<DoctorReport> {
 async function checkCluster(invocation: Invocation, plan: CheckPlan): Promise<DoctorReport> {
   const answers = await queryTargets(invocation, plan);
   const view = answers === null ? null : combineAnswers(plan, answers);
+  const { cli, settings } = invocation;
+  const format = (words: string) =>
+    [cli.command, words, ...settings.connectionFlags.map(shellQuote)].join(' ');
   const findings = [
     ...(answers === null ? [CLUSTER_SKIPPED] : checkAnswers(plan, answers, view)),
-    ...(view === null ? [] : checkHealth(view)),
+    ...(view === null ? [] : [...checkHealth(view), ...checkNonMembers(view, format)]),
   ];
   // Only a client asks the proxies.
   if (answers !== null && view !== null && plan.expected === null)

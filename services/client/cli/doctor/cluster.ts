@@ -12,6 +12,7 @@ import {
   type NodeAddress,
   type NodeConfig,
 } from '#runtime/config/index.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 import { connectionCauses } from '../cluster/connection-causes.js';
 import {
   healthText,
@@ -85,7 +86,9 @@ export function combineNodeViews(
   const views = answers.flatMap(({ view }) => view ?? []);
   const [first] = views;
   if (first === undefined) return null;
-  const reports = nodes.map(({ id, host, port }, index) => {
+  const outside = findNonMembers(nodes, answers);
+  const reports = nodes.flatMap(({ id, host, port }, index) => {
+    if (outside.some((node) => node.id === id)) return [];
     const selfReport = answers[index]?.view?.nodes.find(({ state }) => state?.nodeId === id);
     if (selfReport !== undefined) return selfReport;
     const state = unknownNodeState(id, findName(answers, id) ?? '');
@@ -97,7 +100,21 @@ export function combineNodeViews(
   );
   const clusters = clustersWithData(selfReports);
   const conflict = clusters.length > 1 ? { clusters } : undefined;
-  return { ...first, ...evaluateHealth(reports), conflict };
+  const nonMembers = outside.length > 0 ? formatNodeList(outside) : undefined;
+  return { ...first, ...evaluateHealth(reports), conflict, nonMembers };
+}
+
+/** Returns the nodes that answer, but are not members. Only nodes that serve know the members: an empty one may list itself. */
+function findNonMembers(nodes: readonly NodeAddress[], answers: readonly Answer[]): NodeAddress[] {
+  const members = answers.flatMap(({ view }) => (view?.health.serves ? view.nodes : []));
+  if (members.length === 0) return [];
+  return nodes.filter(({ id }, at) => {
+    if (members.some(({ state }) => state?.nodeId === id)) return false;
+    // Only a node's own state has an incarnation. If that state has another id, the mistake is in NODES.
+    return answers[at]?.view?.nodes.every(
+      ({ state }) => !state?.incarnation || state.nodeId === id,
+    );
+  });
 }
 
 /**
@@ -190,6 +207,27 @@ export function checkHealth(view: ClusterView): Finding[] {
     // Only a node that has reported its own state has an incarnation (the id of its current run).
     checkReleases(nodes.flatMap(({ state }) => (state?.incarnation ? [state] : []))),
   ];
+}
+
+/**
+ * Reports the nodes that run beside the cluster, as after a restore whose --nodes left them out. `format` returns the
+ * command line for some arguments.
+ */
+export function checkNonMembers(
+  { nonMembers, conflict }: ClusterView,
+  format: (words: string) => string,
+): Finding[] {
+  // A node with the data of another cluster must not be added.
+  if (nonMembers === undefined || conflict !== undefined) return [];
+  return (parseNodeList(nonMembers) ?? []).map((node) => {
+    const add = format(`member add ${shellQuote(formatNodeList([node]))}`);
+    const promote = format(`member promote ${node.id}`);
+    return badFinding(
+      `node ${node.id}`,
+      `it runs at ${endpointText(node.host, node.port)}, but it is not a member, so it gets no data`,
+      `stop it, or add it with \`${add}\` and \`${promote}\``,
+    );
+  });
 }
 
 function checkQuota(view: ClusterView): Finding[] {

@@ -5,6 +5,7 @@
  */
 import {
   endpointText,
+  formatNodeList,
   listsConflict,
   parseNodeList,
   type NodeAddress,
@@ -99,6 +100,14 @@ export class Nodes implements Backend, BackendStatus {
 
   get unusedNodes(): readonly NodeReport[] {
     return this.#clusterIdentity.unused;
+  }
+
+  get nonMembers(): string {
+    const nodes = this.#config.nodes.filter(({ id }) => {
+      const dialer = this.#dialers.get(id);
+      return dialer !== undefined && dialer.isUp && !dialer.isMember;
+    });
+    return formatNodeList(nodes);
   }
 
   get conflict(): SeenCluster[] {

@@ -8,6 +8,7 @@ const REPORT: EndReport = {
   wasLeader: true,
   hadLeader: true,
   majorityLeft: true,
+  obstacles: 'ada is stopped; to continue: start ada',
   takeover: { leader: 'bob', term: 2, electedMs: 62, firstWriteMs: 64 },
   measurementProblem: null,
 };
@@ -23,10 +24,9 @@ describe('the report', () => {
     );
   });
 
-  test('of a pause shows the paused node, and how to continue it', () => {
+  test('of a pause shows the paused node', () => {
     const paused: EndReport = { ...REPORT, stopSignal: 'SIGSTOP', exitedMs: null };
     expect(describeEnd(paused)).toMatch(/^ada paused \(SIGSTOP, pid 4121\) · bob elected/);
-    expect(describeEnd({ ...paused, takeover: null, majorityLeft: false })).toContain('resume ada');
   });
 
   test('says why there is no takeover', () => {

@@ -7,8 +7,10 @@ import { FAILOVER_PROBE_KEY } from '#core/api/reserved.js';
 import { findLeader, type ClusterResponse } from '#services/client/cli/index.js';
 import { RelevoError, type RelevoClient } from '#services/client/index.js';
 import type { Cluster } from './cluster.js';
+import { readCuts } from './cuts.js';
 import { ClusterError } from './error.js';
 import { LogReader } from './log-reader.js';
+import { describeObstacles, findMajority, namesIn, type Cut } from './majority.js';
 import type { ClusterProcess } from './process.js';
 
 const POLL_MS = 3;
@@ -33,6 +35,8 @@ export interface EndReport {
    */
   readonly takeover: Takeover | null;
   readonly majorityLeft: boolean;
+  /** The nodes that are down and the links that are cut, with the commands that undo this. */
+  readonly obstacles: string;
   /** Why an expected takeover was not observed, or null in all other cases. */
   readonly measurementProblem: string | null;
 }
@@ -59,6 +63,7 @@ export async function endNode(
 ): Promise<EndReport> {
   const node = cluster.node(name);
   const pid = node.process.pid ?? 0;
+  const cuts = await readCuts(cluster);
   const response = await cluster.status().catch(() => null);
   const before = response === null ? null : findLeader(response);
   const wasLeader = before?.nodeId === node.id;
@@ -68,10 +73,17 @@ export async function endNode(
   );
   const sent = { atMs: performance.now(), wallMs: Date.now() };
   const exitedMs = await sendSignal(node.process, stopSignal, sent.atMs);
-  const majorityLeft = hasMajority(cluster, response);
+  const majorityLeft = hasMajority(cluster, response, cuts);
+  const obstacles = describeObstacles(cluster.nodes, cuts);
   const hadLeader = response === null ? null : before !== null;
   const report = { name: node.name, pid, stopSignal, exitedMs, wasLeader, hadLeader };
-  const baseReport = { ...report, majorityLeft, takeover: null, measurementProblem: null };
+  const baseReport = {
+    ...report,
+    majorityLeft,
+    obstacles,
+    takeover: null,
+    measurementProblem: null,
+  };
   if (client === null || !majorityLeft) return baseReport;
   try {
     const deadlineMs = sent.atMs + cluster.failoverTimeoutMs;
@@ -101,16 +113,19 @@ export async function endProxy(
 }
 
 /** Whether the running nodes can elect a leader. */
-function hasMajority({ nodes }: Cluster, before: ClusterResponse | null): boolean {
+function hasMajority(
+  { nodes }: Cluster,
+  before: ClusterResponse | null,
+  cuts: readonly Cut[],
+): boolean {
   const leader = before === null ? null : findLeader(before);
-  const voters = nodes.filter(({ id, process }) => {
-    if (process.state !== 'running') return false;
+  const voters = nodes.filter(({ id }) => {
     const state = before?.nodes.find((view) => view.state?.nodeId === id)?.state;
     // A node with an older term, or without a status, was rejected by the others or is still starting.
     const hasCurrentTerm = state !== undefined && state.term >= (leader?.term ?? 0);
     return leader === null || hasCurrentTerm;
   });
-  return voters.length > nodes.length / 2;
+  return findMajority(namesIn('running', voters), nodes.length, cuts).size > 0;
 }
 
 /** Lists the events in order: `ada killed (SIGKILL, pid 4121) · gone 3 ms · bob elected 62 ms, term 2 · ...` */
@@ -133,9 +148,8 @@ export function describeEnd(report: EndReport): string {
 }
 
 function explainNoTakeover(report: EndReport): string {
-  const { name, stopSignal, majorityLeft, measurementProblem, hadLeader } = report;
-  const command = stopSignal === 'SIGSTOP' ? 'resume' : 'start';
-  if (!majorityLeft) return `no majority is left, so writes wait; to continue: ${command} ${name}`;
+  const { majorityLeft, obstacles, measurementProblem, hadLeader } = report;
+  if (!majorityLeft) return `no majority is left, so writes wait: ${obstacles}`;
   if (measurementProblem !== null) return `${measurementProblem}; to see the leader: cluster`;
   if (hadLeader === null) return 'the proxy does not answer, so the leader is unknown';
   if (!hadLeader) return 'there is no leader yet, so writes wait';

@@ -4,8 +4,10 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Cluster, ClusterNode } from './cluster.js';
+import { readCuts } from './cuts.js';
 import { ClusterError } from './error.js';
 import { explainExit, LogReader } from './log-reader.js';
+import { describeObstacles, findMajority, namesIn, type Cut } from './majority.js';
 import type { ClusterProcess } from './process.js';
 import { findReadinessProblem } from './readiness.js';
 import { poll } from './until.js';
@@ -25,6 +27,8 @@ export type RejoinResult =
   | { readonly type: 'refused'; readonly message: string }
   /** The node runs, but too few nodes run to elect a leader. */
   | { readonly type: 'no-majority'; readonly running: number }
+  /** The node runs, but cut links keep it from a majority. */
+  | { readonly type: 'cut-off'; readonly cuts: readonly Cut[] }
   /** The node runs, but no proxy does, so the node's state is unknown. */
   | { readonly type: 'no-proxy' }
   /** The node has ended again. `message` is its last error. */
@@ -46,10 +50,13 @@ export async function rejoin(
   const log = new LogReader(node.process.settings.logFile);
   const startedMs = performance.now();
   const { failoverTimeoutMs } = cluster;
+  const wasPaused = node.process.state === 'paused';
   await start();
+  // The cuts of a node end with its process, but they outlast a pause.
+  const cuts = wasPaused ? await readCuts(cluster) : [];
   for (;;) {
     const result =
-      detectFailure(cluster, node, log) ?? (await checkReadiness(cluster, node, startedMs));
+      detectFailure(cluster, node, log, cuts) ?? (await checkReadiness(cluster, node, startedMs));
     if (typeof result !== 'string') return result;
     if (signal.aborted) return { type: 'interrupted', problem: result };
     if (performance.now() - startedMs > failoverTimeoutMs) {
@@ -106,6 +113,8 @@ export function describeRejoin(name: string, cluster: Cluster, result: RejoinRes
         `next: ${others.join(', or ')}`
       );
     }
+    case 'cut-off':
+      return `${name} is running (pid ${pid}), but reaches no majority: ${describeObstacles(cluster.nodes, result.cuts)}`;
     case 'no-proxy':
       return `${name} is running (pid ${pid}), but no proxy is; next: start proxy, or resume proxy`;
     case 'ended':
@@ -116,7 +125,12 @@ export function describeRejoin(name: string, cluster: Cluster, result: RejoinRes
 }
 
 /** Looks for a failure in the states of the processes and in the node's new log lines. Returns null if there is none so far. */
-function detectFailure(cluster: Cluster, node: ClusterNode, log: LogReader): RejoinResult | null {
+function detectFailure(
+  cluster: Cluster,
+  node: ClusterNode,
+  log: LogReader,
+  cuts: readonly Cut[],
+): RejoinResult | null {
   if (node.process.state === 'stopped') {
     return { type: 'ended', message: explainExit(node.process.settings.logFile) };
   }
@@ -125,8 +139,10 @@ function detectFailure(cluster: Cluster, node: ClusterNode, log: LogReader): Rej
   }
   if (cluster.proxies.every(({ process }) => process.state !== 'running'))
     return { type: 'no-proxy' };
-  const running = cluster.nodes.filter(({ process }) => process.state === 'running').length;
-  return running > cluster.nodes.length / 2 ? null : { type: 'no-majority', running };
+  const running = namesIn('running', cluster.nodes);
+  const total = cluster.nodes.length;
+  if (running.length <= total / 2) return { type: 'no-majority', running: running.length };
+  return findMajority(running, total, cuts).has(node.name) ? null : { type: 'cut-off', cuts };
 }
 
 /** Asks the proxy whether the node is ready. Returns the result, or a text that says what is still missing. */

@@ -1,5 +1,6 @@
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { NodeObserver } from '#runtime/rpc/admin/observer.js';
 import { followersOf, leaderOf, ownCluster, until } from '#testing/end-to-end/fixture.js';
 import { withPrompt } from '../testing/typing.js';
 
@@ -86,5 +87,29 @@ test('the prompt takes the words that people try', async () => {
     await type('auth enable a-long-secret');
     expect(await type('heal')).toMatch(/^relevo: /);
     expect(await type('heal --user root:a-long-secret')).toContain('restored');
+  });
+});
+
+test('a command names the cut that prevents a majority, and its advice works', async () => {
+  const { cluster } = await ownCluster({ breakable: true, electionTimeout: '2000-3000ms' });
+  await withPrompt(cluster, async (type) => {
+    const unwrapped = async (line: string) => (await type(line)).replaceAll('\n  ', ' ');
+    const leader = await leaderOf(cluster);
+    const [first = '', second = ''] = (await followersOf(cluster)).toSorted();
+    await type(`isolate ${first}`);
+    await type(`pause ${first}`);
+    expect(await unwrapped('resume')).toMatch(/reaches no majority: .* is cut; to continue: heal/);
+    await type('heal');
+    await cluster.waitUntilReady();
+
+    // The dashboard cuts a link in this way, and the prompt has no note of it.
+    const observer = new NodeObserver(cluster.node(first).address, null);
+    const value = { to: cluster.node(second).id, cut: true };
+    await observer.inflict({ $case: 'cutLink', value }).finally(() => observer.close());
+    expect(await unwrapped(`kill ${leader}`)).toContain(
+      `the link between ${first} and ${second} is cut; to continue: heal`,
+    );
+    await type('heal');
+    expect(await type('set a 1')).toContain('OK');
   });
 });

@@ -7,6 +7,7 @@ import { NodeObserver } from '#runtime/rpc/admin/observer.js';
 import { ExitCode, PreconditionFailed, type Invocation } from '#services/client/cli/index.js';
 import { loadIdentity } from '#services/client/library/tls.js';
 import type { Cluster, ClusterNode } from '../cluster.js';
+import { cutOffFrom } from '../cuts.js';
 import { print } from './output.js';
 import { findClusterNodes, findProcesses, type Actions } from './targets.js';
 
@@ -16,9 +17,6 @@ const FAULT_DURATION_MS = 3_600_000;
 const CALLERS = 0;
 
 type Injection = readonly [ClusterNode, InflictRequest['fault']];
-
-/** For each node, the peers from which the prompt has cut it off. These peers drop their messages to that node. */
-const cutOffFrom = new WeakMap<ClusterNode, Set<ClusterNode>>();
 
 /**
  * Call this function when nodes start. A restarted node has forgotten its half of each cut, so this function removes the

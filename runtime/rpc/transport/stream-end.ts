@@ -52,12 +52,23 @@ export function streamEnd(address: string, reason: EndReason | null): StreamEnd 
     timedOut: reason.code === DEADLINE_EXCEEDED,
     message: refused
       ? `nothing listens at ${address} (connection refused)`
-      : (explainBareEtcd(address, reason.details) ?? `${address}: ${addTlsHint(reason.details)}`),
+      : (explainWrongServer(address, reason.details) ??
+        `${address}: ${addTlsHint(reason.details)}`),
   };
 }
 
-/** Returns advice if `details` is the error with which etcd answers a call of Relevo's services, and otherwise null. */
-export function explainBareEtcd(address: string, details: string): string | null {
+const CLIENT_PORTS = 'Use the port of a proxy (2379 by default), or of a node (6787 by default)';
+
+/** Returns advice if the gRPC error `details` shows that `address` is a peer port, an HTTP port, or etcd. Otherwise returns null. */
+export function explainWrongServer(address: string, details: string): string | null {
+  if (
+    /not implement the method \/relevo\.v1\.(Envelopes\/|Admin\/(Cluster|ListMembers))/.test(
+      details,
+    )
+  )
+    return `${address} does not serve clients: it seems to be a peer port, where nodes talk to each other. ${CLIENT_PORTS}`;
+  if (details.startsWith('No connection established. Last error: Protocol error'))
+    return `${address} does not speak gRPC: it seems to be an HTTP port, such as that of the dashboard. ${CLIENT_PORTS}`;
   if (!details.startsWith('unknown service relevo.v1.')) return null;
   return (
     `${address} seems to be etcd, which needs a Relevo proxy in front of it. Start one with ` +

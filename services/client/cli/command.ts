@@ -33,6 +33,9 @@ At the prompt, JSON needs no quotes: set k {"a": 1}. Put quotes around a value w
 the value: set k "two words". To write quotes, add another pair: set k '"quoted"'.
 In a shell, put the value in single quotes: relevo set k '{"a": 1}'.`;
 
+/** The advice for a command with too many arguments. */
+export const QUOTES_ADVICE = 'if an argument has spaces, put quotes around it';
+
 /** Whether a node may read, overwrite or remove a file with this path. */
 function mayBelongToNode(file: string): boolean {
   const name = basename(file);

@@ -33,11 +33,24 @@ test.each([
   ['del --prefix a --prefix b', 'only once'],
   ['ls --count --limit 1', 'cannot be used with'],
   ['inspect --follow --snapshot', 'cannot be used with'],
+  ['set name Ada Lovelace', "quotes around it:\n  set name 'Ada Lovelace'\n"],
+  ['put a a a --ttl 5s', "\n  put a 'a a' --ttl 5s\n"],
+  ['del first name', "\n  del 'first name'\n"],
+  ['incr page views 2', 'quotes around it\n'],
+  ['set a b --user root secret', 'quotes around it\n'],
+  ['cas name Ada Ada Lovelace', 'quotes around it'],
+  ['role add night shift', 'quotes around it'],
+  ['cluster now', 'too many arguments'],
   ['user add ada:secret', 'not a colon'],
   ['--request-id 7:46744073709551615 set a 1', '--request-id'],
 ])('%s is refused', async (line, text) => {
   const { exit, err } = await run(line);
   expect([exit, err, world.node.requests]).toEqual([2, expect.stringContaining(text), []]);
+});
+
+test('R55 a port as the first argument selects that node', async () => {
+  expect(await run('6788 set 1 1')).toMatchObject({ exit: 0 });
+  expect(world.dialled).toEqual(['127.0.0.1:6788']);
 });
 
 test('a script refuses an option that its lines would not get', async () => {

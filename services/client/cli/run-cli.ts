@@ -24,14 +24,16 @@ export interface Terminal {
   readonly historyFile: string;
 }
 
-/** Returns the exit code. `words` are the arguments without the name of the program. `signal` is aborted at Ctrl+C. */
+/** Returns the exit code. `argv` has the arguments without the name of the program. `signal` is aborted at Ctrl+C. */
 export async function runCli(
-  words: readonly string[],
+  argv: readonly string[],
   commands: readonly Command[],
   cli: CliEnvironment,
   terminal: Terminal,
   signal: AbortSignal,
 ): Promise<ExitCode> {
+  // `relevo 6787` is short for `relevo --node 6787`. npm passes such a word on without a `--`.
+  const words = /^\d+$/.test(argv[0] ?? '') ? ['--node', ...argv] : argv;
   const settings = parseIfOnlyOptions(words, cli);
   if (settings !== null) {
     return terminal.isInteractive

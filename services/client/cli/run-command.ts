@@ -28,7 +28,7 @@ import {
   type Settings,
 } from './settings.js';
 import { mayHavePassword } from './prompt/shell-words.js';
-import { findCommand, requireUtf8, type Command } from './command.js';
+import { findCommand, QUOTES_ADVICE, requireUtf8, type Command } from './command.js';
 import type { CliEnvironment } from './environment.js';
 
 export interface CommandContext {
@@ -77,6 +77,7 @@ export async function runCommand(
   for (const command of context.commands) {
     const parser = addCommand(program, command);
     parser.action(async () => {
+      refuseExcessArguments(parser, words);
       exit = await invoke(command, parser, context);
     });
   }
@@ -136,7 +137,9 @@ function redactPasswords(error: string, words: readonly string[]): string {
 function addCommand(program: Parser, command: Command): Parser {
   const parser = program
     .command(`${command.name} ${command.usage}`.trim())
-    .description(command.summary);
+    .description(command.summary)
+    // `refuseExcessArguments` has a better message.
+    .allowExcessArguments(command.usage !== '');
   parser.showHelpAfterError(`(see: help ${command.name})`);
   if (command.aliases !== undefined) parser.aliases([...command.aliases]);
   command.options?.(parser);
@@ -149,6 +152,23 @@ function addCommand(program: Parser, command: Command): Parser {
     });
   }
   return parser;
+}
+
+/** Throws a UsageError for too many arguments. If they look like one text with spaces, it shows the command with quotes. */
+function refuseExcessArguments(parser: Parser, words: readonly string[]): void {
+  const { args, registeredArguments: expected } = parser;
+  const last = expected.at(-1);
+  if (last === undefined || last.variadic || args.length <= expected.length) return;
+  const usage = expected.map((argument) => argument.name().toUpperCase()).join(' ');
+  const message = `too many arguments for ${parser.name()} ${usage}; ${QUOTES_ADVICE}`;
+  const parts = args.slice(expected.length - 1);
+  const start = words.findLastIndex((_, at) =>
+    parts.every((part, offset) => words[at + offset] === part),
+  );
+  const isText = ['key', 'prefix', 'value'].includes(last.name());
+  if (!isText || start < 0 || mayHavePassword(words.join(' '))) throw new UsageError(message);
+  const quoted = words.toSpliced(start, parts.length, parts.join(' ')).map(shellQuote);
+  throw new UsageError(`${message}:\n  ${quoted.join(' ')}`);
 }
 
 /** Runs the command with the arguments and options that `parser` has read. */

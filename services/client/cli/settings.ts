@@ -47,7 +47,7 @@ export function addGlobalOptions(parser: Parser, format: OutputFormat = 'table')
     )
     .option(
       '--node <node>',
-      'connect to a node instead of a proxy; give its port, host or host:port',
+      'connect to a node instead of a proxy; give its port, host or host:port. A port as the first argument means the same',
     )
     .option('--via <name>', 'like --node, but find the address of the node by its name')
     .option(

@@ -5,7 +5,7 @@
 import type { Command as Parser } from 'commander';
 import type { Invocation } from './invocation.js';
 import { UsageError, type ExitCode } from './exit-code.js';
-import type { Command } from './command.js';
+import { QUOTES_ADVICE, type Command } from './command.js';
 
 /** Maps the name of each action to its usage, such as `NAME [HOST]`, and to the function that runs it. */
 export type Actions<Run> = Readonly<Record<string, readonly [usage: string, run: Run]>>;
@@ -49,7 +49,8 @@ export function withSubcommands<Run, Options>(
       const expected = usage.split(' ').filter((word) => word !== '');
       const requiredCount = expected.filter((word) => !word.startsWith('[')).length;
       if (words.length < requiredCount || words.length > expected.length) {
-        throw new UsageError(`expected ${`${name} ${action} ${usage}`.trim()}`);
+        const advice = usage !== '' && words.length > expected.length ? `; ${QUOTES_ADVICE}` : '';
+        throw new UsageError(`expected ${`${name} ${action} ${usage}`.trim()}${advice}`);
       }
       return dispatch(run, invocation, words, given);
     },

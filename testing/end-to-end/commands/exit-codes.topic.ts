@@ -28,6 +28,18 @@ describe('exit codes', () => {
     expect(await watching).toMatchObject({ status: 130 });
   });
 
+  test.each([
+    ['peerPort', 'a peer port'],
+    ['httpPort', 'an HTTP port'],
+  ] as const)('2: a client at the %s learns which ports serve it', async (port, kind) => {
+    const { cluster } = await sharedCluster({ nodes: 1 });
+    for (const command of [['get', 'a'], ['cluster']]) {
+      const { status, err } = await relevo([String(cluster.node('ada')[port]), ...command]);
+      expect([status, err]).toEqual([2, expect.stringMatching(`${kind}.*2379.*6787`)]);
+      expect(err).not.toContain('same command again');
+    }
+  });
+
   test('4: the printed command repeats the very write, which happens once', async () => {
     const { cluster, connect, endpoint } = await sharedCluster();
     // Reuse an open session, because no new one can be opened while the followers are frozen.

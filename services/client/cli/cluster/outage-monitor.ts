@@ -14,7 +14,7 @@ import type { CliEnvironment } from '../environment.js';
 import { printable } from '#core/text/safe-text.js';
 import { ExitCode, Interrupted } from '../exit-code.js';
 import type { Settings } from '../settings.js';
-import { StatusUnavailable } from './status-client.js';
+import { StatusUnavailable, WrongCluster } from './status-client.js';
 
 /** The first check waits longer than a failover takes, but the user still gets the error within 10 s. */
 const FIRST_CHECK_MS = 5_000;
@@ -31,7 +31,7 @@ export class OutageMonitor {
   #hasStarted = false;
   #isConnecting = false;
   /** Why the monitor aborted the command, or null if it did not. */
-  #abortReason: string | null = null;
+  #abortReason: Outage | null = null;
 
   constructor(settings: Settings, cli: CliEnvironment, failsFast: boolean) {
     this.#settings = settings;
@@ -90,7 +90,7 @@ export class OutageMonitor {
         this.#cli.stderr.write(`relevo: still waiting: ${printable(outage.text)}\n`);
         return;
       } else {
-        this.#abortReason = outage.text;
+        this.#abortReason = outage;
         this.#commandAbort.abort();
         return;
       }
@@ -112,7 +112,11 @@ export class OutageMonitor {
     const outages = diagnoses.filter((outage) => outage !== null);
     if (outages.length < diagnoses.length) return null;
     const text = [...new Set(outages.map((outage) => outage.text))].join('\n');
-    return { text, mayBeTransient: outages.some(({ mayBeTransient }) => mayBeTransient) };
+    return {
+      text,
+      mayBeTransient: outages.some(({ mayBeTransient }) => mayBeTransient),
+      isWrongServer: outages.every(({ isWrongServer }) => isWrongServer === true),
+    };
   }
 
   /** Replaces the generic error of the command by an error that names the cause, if the cause is known. */
@@ -122,11 +126,13 @@ export class OutageMonitor {
       const outage = await this.#findOutage(() => true);
       return outage === null ? error : new StatusUnavailable(outage.text);
     }
-    if (error instanceof Interrupted) return new StatusUnavailable(this.#abortReason);
+    const { text, isWrongServer } = this.#abortReason;
+    if (isWrongServer === true) return new WrongCluster(text);
+    if (error instanceof Interrupted) return new StatusUnavailable(text);
     if (!hasCode(error, 'cancelled')) return error;
     const explained = new RelevoError('no-leader', error.outcome, '', error.requestId);
     // The constructor would escape the line breaks.
-    explained.message = this.#abortReason;
+    explained.message = text;
     return explained;
   }
 }
@@ -135,6 +141,8 @@ interface Outage {
   readonly text: string;
   /** True if a restart would look the same. The command then keeps waiting. */
   readonly mayBeTransient: boolean;
+  /** True if the address is wrong, so that the user should not repeat the same command. */
+  readonly isWrongServer?: boolean;
 }
 
 /** Either this client cannot reach the endpoint, or the endpoint cannot reach a majority of the nodes. */
@@ -159,6 +167,13 @@ async function diagnoseEndpoint(
       ? { kind: 'no-quorum', text, mayBeTransient: mayNodeBeRestarting(view) }
       : null;
   } catch (error) {
+    if (error instanceof WrongCluster)
+      return {
+        kind: 'unreachable',
+        text: error.message,
+        mayBeTransient: false,
+        isWrongServer: true,
+      };
     const failure = findGrpcError(error);
     if (failure === null) return null;
     const end = streamEnd(endpoint, failure);

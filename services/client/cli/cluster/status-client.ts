@@ -15,7 +15,7 @@ import { loadIdentity } from '../../library/tls.js';
 import { adminClient, evaluateHealth, type ClusterView } from '#runtime/rpc/admin/admin.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
-import { explainBareEtcd } from '#runtime/rpc/transport/stream-end.js';
+import { explainWrongServer } from '#runtime/rpc/transport/stream-end.js';
 import type {
   AdminClient,
   ClusterResponse,
@@ -27,7 +27,7 @@ import { matchesCluster } from '#core/identity/cluster-id.js';
 import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import { printable } from '#core/text/safe-text.js';
 
-/** The endpoint belongs to a different cluster than expected. No other request was sent to that endpoint. */
+/** The endpoint belongs to a different cluster than expected, or does not serve our clients. No other request was sent to that endpoint. */
 export class WrongCluster extends Error {
   override readonly name = 'WrongCluster';
 }
@@ -139,7 +139,7 @@ export class StatusClient {
         // The next endpoint would refuse too.
         if (readOutcome(error) === 'refused')
           throw new AdminRefused(describeError(error), { cause: error });
-        const advice = explainBareEtcd(
+        const advice = explainWrongServer(
           this.#endpoints[index] ?? '',
           (error as Partial<ServiceError>).details ?? '',
         );

@@ -8,7 +8,7 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { parseMoment, resolveMoment, type Moment } from '../moment.js';
 import { parseSeconds } from '../option-values.js';
-import { VALUES_HELP, type Command } from '../command.js';
+import { QUOTES_ADVICE, VALUES_HELP, type Command } from '../command.js';
 import { formatSource, pairJson, reportWritten } from '../output/results.js';
 
 const USAGE =
@@ -69,7 +69,7 @@ async function parseCondition(
   // The values are OLD NEW, or only NEW.
   const [oldArgument = '', newArgument = oldArgument] = values;
   if (values.length !== (omitsOldValue ? 1 : 2) || (absent && revision !== undefined)) {
-    throw new UsageError(USAGE);
+    throw new UsageError(values.length > 1 ? `${USAGE}; ${QUOTES_ADVICE}` : USAGE);
   }
   if (!omitsOldValue && oldArgument === '-' && newArgument === '-') {
     throw new UsageError('only one of OLD and NEW can come from standard input');

@@ -5,10 +5,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { isInside, runInside } from '../fault-injection/hosts/namespaces.js';
+import { missingFor } from '../fault-injection/hosts/needs.js';
 import { buildCallers, installEtcd3, RESULTS } from './builds.js';
 import type { CommandLine } from './callers.js';
 import wrapAnsi from 'wrap-ansi';
 import { CASES, DEFAULT_CASES, type Case } from './cases.js';
+import { delayLoopback, measureRoundTripMs } from './delay.js';
 import { EtcdCluster } from './etcd/etcd-cluster.js';
 import { HOW_TO_BUILD, NEWEST_ETCD } from './etcd/go-programs.js';
 import { measureCase } from './measurement.js';
@@ -20,6 +23,7 @@ interface Options {
   readonly rounds: number;
   readonly seconds?: number;
   readonly warmUp: number;
+  readonly delay?: number;
   readonly etcd: string;
 }
 
@@ -57,6 +61,7 @@ const command: Command = new Command('npm run bench --')
   .option('--rounds <count>', 'the number of turns of each system', parsePositive, 10)
   .option('--seconds <seconds>', `the length of a turn (usually ${TURN_SECONDS})`, parsePositive)
   .option('--warm-up <seconds>', 'the length of the load before the turns', parsePositive, 5)
+  .option('--delay <ms>', 'adds this time to each round trip (needs root on Linux)', parsePositive)
   .addOption(
     new Option('--etcd <path>', "etcd's program").default(NEWEST_ETCD, 'the built one, or etcd'),
   )
@@ -68,18 +73,24 @@ await command.parseAsync().catch((error: unknown) => {
 });
 
 async function compare(names: readonly string[], options: Options): Promise<void> {
-  const { cases, rounds, seconds, warmUp, etcd } = options;
+  const { cases, rounds, seconds, warmUp, delay, etcd } = options;
+  const missing = delay === undefined ? [] : missingFor(new Set(['network', 'delay']), null);
+  if (missing.length > 0) refuse(missing.join('; '));
   const versions = checkTools(names.some(needsEtcd) ? etcd : null);
   const systems = names.map((name) => prepareSystem(name, etcd));
   const goProgram = buildCallers();
   const needsEtcd3 = names.some(isOnlyEtcd) && cases.some(({ isNodeProgram }) => isNodeProgram);
   const etcd3 = needsEtcd3 ? installEtcd3() : '';
+  // The builds come first, because nothing can be downloaded in the namespace.
+  if (delay !== undefined && !isInside()) process.exit(await runInside());
+  const relay = delay === undefined ? null : await delayLoopback(delay);
   const goCallers = (): CommandLine => [goProgram];
   const nodeCallers = ({ build }: System): CommandLine =>
     build === null
       ? [process.execPath, NODE_CALLERS, 'etcd3', etcd3]
       : [process.execPath, NODE_CALLERS, 'relevo', build];
   console.log(`${cpus().length} x ${cpus()[0]?.model ?? 'unknown processor'}, ${versions}`);
+  console.log(`A round trip takes ${(await measureRoundTripMs()).toFixed(2)} ms.`);
   console.log(`Medians of ${rounds} rounds. The middle half of the ratios is in brackets.`);
   for (const each of cases) {
     console.log(`\n${each.name}: ${each.title}\n`);
@@ -101,6 +112,7 @@ async function compare(names: readonly string[], options: Options): Promise<void
     const checked = samples.filter((_, at) => !mayEtcdFail || !isOnlyEtcd(names[at] ?? ''));
     if (checked.flat().some(({ failed }) => failed > 0)) process.exitCode = 1;
   }
+  relay?.stop();
 }
 
 /** Returns the versions of Node and etcd. Ends the process if a tool is missing. */

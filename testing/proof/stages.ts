@@ -37,6 +37,7 @@ const COMPUTING_TESTS = `'${COMPUTING}.*.long.test.ts' --maxWorkers=1 --testTime
 
 const PROGRAM = 'npm run -s proof --';
 const SIMULATE = 'npm run -s simulate --';
+const SHORT_BENCH = 'npm run -s bench -- --rounds 2 --seconds 1 --warm-up 1';
 const CONTAINERS = `bash testing/containers/with-engine.sh ${PROGRAM} containers`;
 const FROM_ZIP = `${ON_OLDEST_NODE} bash testing/proof/from-zip.sh`;
 
@@ -121,7 +122,7 @@ const BESIDE_ETCD = [
     ),
   ),
   needing(API_SERVER, program('etcd-move', `--mib 128 --kubernetes ${API_SERVER}`)),
-  stage('bench', 'npm run -s bench -- --cases event,node-get --rounds 2 --seconds 1 --warm-up 1'),
+  stage('bench', `${SHORT_BENCH} --cases event`, `${SHORT_BENCH} --cases node-get --delay 1`),
 ];
 
 const FAULTS = [

@@ -53,6 +53,11 @@ export class DelayRelay {
     };
   }
 
+  /** Packets that are still redirected to the relay are lost from now on. */
+  stop(): void {
+    this.child.stdin?.end();
+  }
+
   private async inside(...command: string[]): Promise<void> {
     const [program = '', ...args] = [...this.enter, ...command];
     await run(program, args);

@@ -12,6 +12,7 @@ const SHOWN_BYTES_MAX = 400;
 /** A secret may begin in one piece of a response and end in the next. */
 const OVERLAP_BYTES = 256;
 
+const POST_PAGES = ['/api/action', '/api/traffic/0'];
 const PAGES = [
   '/',
   '/livez',
@@ -24,7 +25,7 @@ const PAGES = [
   '/api/events',
   '/api/state',
   '/api/past',
-  '/api/action',
+  ...POST_PAGES,
   '/api/keys?prefix=secret/',
   '/api/keys?prefix=secret/&node=6787',
   '/api/v3/kv/range',
@@ -97,7 +98,7 @@ function gatewayCall(
 
 function visit(attacker: Attacker, { random }: Arsenal): HttpRequest {
   const target = random.pick(PAGES);
-  const [method, body] = target === '/api/action' ? ['POST', ACT] : ['GET', ''];
+  const [method, body] = POST_PAGES.includes(target) ? ['POST', ACT] : ['GET', ''];
   return { method, target, headers: headersOf(attacker), body };
 }
 

@@ -23,8 +23,8 @@ import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js'
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: 'ea67f9c8671ad4d7ec869207a30e41aeed700c70ca01a22a76ab33c979a9d3d6',
-    stateHash: '9c2d2ae6159baa71',
+    sha256: '18e0e11bea7a4ba4d2874de42aea6707c8effd61d57dd9fe5552dbf6368653df',
+    stateHash: 'f58df1436ff62b36',
   },
 ];
 

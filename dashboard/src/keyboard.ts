@@ -3,7 +3,7 @@
  * types. The help dialog lists them.
  */
 import { NO_NODE } from './sources/source.js';
-import { applyAction, forkLive } from './state/commands.js';
+import { applyAction, forkLive, playStep } from './state/commands.js';
 import {
   forkHere,
   goLive,
@@ -17,6 +17,7 @@ import {
   frame,
   isHelpOpen,
   isPresenting,
+  lesson,
   sourceKind,
   seesCluster,
   selectedNode,
@@ -38,7 +39,10 @@ export function listenToKeys(): void {
     if (isHelpOpen.value && key !== '?' && key !== 'Escape') return;
     // In the data browser, a key that is pressed by mistake must not stop a node.
     if ((view.value === 'data' || !seesCluster.value) && key !== '?') return;
-    if (shiftKey && key.startsWith('Arrow')) shiftEvent(key === 'ArrowLeft' ? -1 : 1);
+    const direction = key === 'ArrowLeft' ? -1 : 1;
+    const isSideways = key === 'ArrowLeft' || key === 'ArrowRight';
+    if (isSideways && lesson.value !== null) playStep(lesson.value.stepIndex + direction);
+    else if (isSideways && shiftKey) shiftEvent(direction);
     else if (!handleKey(key)) return;
     event.preventDefault();
   });

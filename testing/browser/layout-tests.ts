@@ -77,7 +77,7 @@ export function testLayout(): void {
         await watched.press('Français');
         await watched.page.locator('.lesson-list button').nth(5).click();
         await watched.hurry();
-        await watched.leader();
+        await watched.page.locator('.caption b').waitFor();
         await look('lesson');
       }
       expect(problems).toEqual([]);

@@ -108,28 +108,22 @@ The cluster writes a key.
 `;
 
 export function testOwnLessons(): void {
-  fullSizeTest(
-    'a lesson is dropped as a file and opened by a link, and is ticked when the picture shows it',
-    async () => {
-      const watched = await live();
-      await watched.page.evaluate(`
+  fullSizeTest('a lesson is dropped as a file and opened by a link', async () => {
+    const watched = await live();
+    await watched.page.evaluate(`
       const dataTransfer = new DataTransfer();
       dataTransfer.items.add(new File([${JSON.stringify(LESSON)}], 'mine.md'));
       dispatchEvent(new DragEvent('drop', { dataTransfer, cancelable: true }));
     `);
-      const ticks = watched.page.locator('.progress');
-      await ticks.locator('.awaited').nth(2).waitFor();
-      expect(await ticks.locator('.held').count()).toBe(0);
-      await watched.hurry();
-      await ticks.locator('.held').nth(2).waitFor();
-      await watched.press('link to this lesson');
-      await watched.page.getByText('the link to this lesson is copied').waitFor();
-      const other = await open(watched.page.url());
-      await other.page.getByText('All nodes have it.').waitFor();
-      await other.end();
-      await watched.end();
-    },
-  );
+    await watched.hurry();
+    await watched.page.getByText('All nodes have it.').waitFor();
+    await watched.press('link to this lesson');
+    await watched.page.getByText('the link to this lesson is copied').waitFor();
+    const other = await open(watched.page.url());
+    await other.page.getByText('All nodes have it.').waitFor();
+    await other.end();
+    await watched.end();
+  });
 
   fullSizeTest(
     'one file: opened from the disk, it shows a failover, and opens its own links',
@@ -157,10 +151,7 @@ export function testOwnLessons(): void {
     const { stdout } = spawnSync(process.execPath, [main, 'majority', '--json', '--out', folder]);
     const { link } = JSON.parse(String(stdout)) as { link: string };
     const watched = await open(link);
-    await watched.page
-      .getByText(/^violated property:/)
-      .first()
-      .waitFor();
+    await watched.page.getByText('Safety is violated').first().waitFor();
     await watched.page.getByText(/Your rule fails here/).waitFor();
     await watched.end();
   });

@@ -4,12 +4,8 @@
  */
 import { rulesOf } from '#simulator/mutants/rules.js';
 import type { Script } from '#simulator/playground/index.js';
-import {
-  parseScenario,
-  PlaygroundStage,
-  type StatementRecord,
-} from '#simulator/scenarios/index.js';
-import type { LessonPosition, LessonStep } from './messages.js';
+import { parseScenario, PlaygroundStage } from '#simulator/scenarios/index.js';
+import type { LessonStep } from './messages.js';
 
 const FNV_OFFSET_BASIS = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
@@ -24,14 +20,9 @@ export interface RecordedLesson {
 /** With `ruleOff`, the nodes break the Raft rule that the lesson is about. Throws if the scenario text is invalid. */
 export function recordLesson(name: string, text: string, ruleOff: boolean): RecordedLesson {
   const stage = new PlaygroundStage({ resolve: rulesOf, sha256: fingerprint });
-  const statementEnds = new Map<StatementRecord, LessonPosition>();
   const actionsBeforeStep: number[] = [];
   const observer = {
     stepBegins: () => actionsBeforeStep.push(stage.playground.moment.actions),
-    statementDone: (record: StatementRecord) => {
-      const { atMs, actions } = stage.playground.moment;
-      statementEnds.set(record, { atMs, actions });
-    },
   };
   const run = stage.run(parseScenario(name, text), { ruleOff, fast: true, observer });
   const actionCount = stage.playground.moment.actions;
@@ -40,17 +31,10 @@ export function recordLesson(name: string, text: string, ruleOff: boolean): Reco
     passed,
     began: { atMs: beganMs, actions: actionsBeforeStep[index] ?? actionCount },
     ended: { atMs: endedMs, actions: actionsBeforeStep[index + 1] ?? actionCount },
-    statements: statements
-      .filter(({ verdict }) => verdict !== 'skipped')
-      .map((statement) => ({
-        text: statement.text,
-        description: statement.description,
-        held: statement.verdict === 'held',
-        done: statementEnds.get(statement) ?? {
-          atMs: endedMs,
-          actions: actionsBeforeStep[index + 1] ?? actionCount,
-        },
-      })),
+    failure: statements
+      .filter(({ verdict }) => verdict === 'failed')
+      .map(({ text, description }) => `${text}: ${description}`)
+      .join(' '),
   }));
   const eventsMs = stage.playground.feed().map(({ atMs }) => atMs);
   return { steps, script: stage.playground.script, eventsMs };

@@ -22,14 +22,8 @@ export interface LessonStep {
   readonly began: LessonPosition;
   readonly ended: LessonPosition;
   readonly passed: boolean;
-  /** The step's lines in the scenario. `description` is what was observed, and `held` whether it was as expected. */
-  readonly statements: readonly {
-    readonly text: string;
-    readonly description: string;
-    readonly held: boolean;
-    /** The position at which the statement ended. */
-    readonly done: LessonPosition;
-  }[];
+  /** The statement that failed, and what was observed instead. It is empty if none has failed. */
+  readonly failure: string;
 }
 
 export type ToWorker =

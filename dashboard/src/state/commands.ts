@@ -96,11 +96,12 @@ export function playStep(stepIndex: number): void {
 }
 
 /** Opens a lesson. If it is about a Raft rule, it starts with that rule off by default, to show what goes wrong. */
-export function startLesson({ name, text, rule }: LessonSource, ruleOff = rule !== null): void {
+export function startLesson(definition: LessonSource, ruleOff = definition.rule !== null): void {
+  const { name, text } = definition;
   batch(() => {
     openPlayground({ lesson: { name, text, ruleOff } });
     // No step is current (-1) until the worker has run the lesson and reported its steps.
-    lesson.value = { name, ruleOff, steps: [], stepIndex: -1 };
+    lesson.value = { definition, ruleOff, steps: [], stepIndex: -1 };
     selectedNode.value = NO_NODE;
     view.value = 'cluster';
   });

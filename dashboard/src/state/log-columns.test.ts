@@ -1,5 +1,5 @@
 import type { MemberStatus } from '#proto/generated/relevo/v1/status.js';
-import { findCell, selectColumns } from './log-columns.js';
+import { findCell, foldColumns, selectColumns } from './log-columns.js';
 
 const memberWith = (commitIndex: number, ...texts: readonly string[]) => {
   const log = texts.map((text, at) => {
@@ -27,6 +27,19 @@ test('one write of a client is one entry: its session and the new leader are fol
   expect(selectColumns([ada], 2, false).map(({ index }) => index)).toEqual([3, 5]);
   expect([3, 5].map((index) => findCell(ada, index).state)).toEqual(['committed', 'open']);
   expect(findCell(bob, 5).state).toBe('missing');
+});
+
+test('a lesson folds each run of internal entries, and the writes that do not fit', () => {
+  const ada = memberWith(0, '', 'member', 'put x = 1', '', 'begin-epoch', 'put x = 2', 'probe');
+  const draw = (countMax: number, showsNoOps: boolean) =>
+    foldColumns([ada, memberWith(0)], countMax, showsNoOps)
+      .map(({ index, lastIndex, isFolded }) => (isFolded ? `(${index}-${lastIndex})` : index))
+      .join(' ');
+  expect(draw(9, false)).toBe('(1-2) 3 (4-5) 6 (7-7)');
+  expect(draw(9, true)).toBe('(1-2) 3 4 (5-5) 6 (7-7)');
+  expect(draw(1, true)).toBe('(1-5) 6 (7-7)');
+  Object.assign(ada.status ?? {}, { snapshot: { index: 3 } });
+  expect(draw(1, true)).toBe('(1-3) (4-5) 6 (7-7)');
 });
 
 test('an index is shown if any node has an entry of a user there', () => {

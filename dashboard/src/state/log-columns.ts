@@ -47,6 +47,42 @@ export function selectColumns(
     .slice(-countMax);
 }
 
+/** A column that stands for the entries from `index` to `lastIndex`. Only a folded one has several. */
+export interface Span extends Column {
+  readonly lastIndex: number;
+}
+
+const ascending = (indexes: readonly number[]) => [...new Set(indexes)].sort((a, b) => a - b);
+
+/**
+ * Covers the whole logs, for a lesson. The newest `countMax` writes get a column each, and each run of other entries
+ * becomes one folded column. With `showsNoOps`, the entry that marks a change of the leader counts as a write.
+ */
+export function foldColumns(
+  members: readonly MemberStatus[],
+  countMax: number,
+  showsNoOps: boolean,
+): readonly Span[] {
+  const indexes = members
+    .flatMap(({ status }) => status?.log ?? [])
+    .filter(
+      (cell) => !isHousekeeping(cell) || (showsNoOps && cell.kind === 'no-op' && cell.index > 1),
+    )
+    .map(({ index }) => index);
+  const shown = ascending(indexes).slice(-countMax);
+  const end = 1 + Math.max(0, ...members.map(({ status }) => status?.lastIndex ?? 0));
+  // A column ends before and after each shown entry, and where a snapshot ends.
+  const afterSnapshots = members.map(({ status }) => (status?.snapshot?.index ?? 0) + 1);
+  const starts = ascending([1, ...afterSnapshots, ...shown, ...shown.map((index) => index + 1)]);
+  return starts
+    .filter((index) => index < end)
+    .map((index, at) => ({
+      index,
+      lastIndex: (starts[at + 1] ?? end) - 1,
+      isFolded: !shown.includes(index),
+    }));
+}
+
 export const cellsIn = (
   members: readonly MemberStatus[],
   columns: readonly Column[],

@@ -11,6 +11,7 @@ import { NO_NODE, type Frame, type Source } from '../sources/source.js';
 import { t } from '../texts/translations.js';
 import { consistentView, findLeader, isSimulated, REPORT_AGE_MS_MAX } from './consistent-view.js';
 import { statusAt } from './elections.js';
+import type { LessonSource } from './lessons.js';
 import { findCell, type CellState } from './log-columns.js';
 import { isBeforeFailure, withReplayedFailover, type Playback } from './playback-state.js';
 import { Timeline } from './timeline.js';
@@ -58,7 +59,7 @@ export const isTrafficOn = signal(false);
 export const hasLive = signal(false);
 
 export interface OpenLesson {
-  readonly name: string;
+  readonly definition: LessonSource;
   /** Whether the nodes break the Raft rule that the lesson is about. */
   readonly ruleOff: boolean;
   /** Empty until the scenario has run. */

@@ -7,13 +7,14 @@ import {
   isDetailed,
   isDisconnected,
   isPresenting,
+  lesson,
   seesCluster,
   sourceKind,
 } from '../state/store.js';
 import { language } from '../texts/translations.js';
 import { ClusterView } from './cluster/index.js';
 import { DataView } from './data/index.js';
-import { LessonStrip } from './lessons/lesson-strip.js';
+import { LessonView } from './lessons/lesson-view.js';
 import { Lessons } from './lessons/lessons.js';
 import { Metrics } from './metrics/metrics.js';
 import { Banner, DisconnectedWarning } from './shell/banner.js';
@@ -23,13 +24,19 @@ import { TimeSlider } from './shell/time-slider.js';
 
 export function App() {
   useEffect(() => void (document.documentElement.lang = language.value), [language.value]);
+  if (lesson.value !== null && currentView() === 'cluster') {
+    return (
+      <>
+        <LessonView lesson={lesson.value} />
+        <Banner />
+        <Help />
+      </>
+    );
+  }
   return (
     <>
       <Header />
-      <div class="strips">
-        <Banner />
-        {currentView() !== 'lessons' && <LessonStrip />}
-      </div>
+      <Banner />
       <main class={isDisconnected.value && cursor.value === null ? 'is-lost' : ''}>
         <DisconnectedWarning />
         {renderView()}

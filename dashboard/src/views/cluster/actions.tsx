@@ -8,8 +8,6 @@ import { applyAction } from '../../state/commands.js';
 import { findLeader } from '../../state/consistent-view.js';
 import {
   controlsNodes,
-  lesson,
-  isDetailed,
   sourceKind,
   nodeName,
   readOnlyReason,
@@ -23,8 +21,6 @@ import { KeyForm, TrafficSwitch } from './requests.js';
 export function Actions({ status }: { status: ClusterStatus }) {
   if (readOnlyReason.value !== null) return <p class="notice">{readOnlyReason.value}</p>;
   const member = status.members.find(({ node }) => node === selectedNode.value);
-  // Each action ends a lesson, so a lesson does not invite one.
-  if (lesson.value !== null && !isDetailed.value && member === undefined) return null;
   return (
     <section class="actions" aria-label={t('actions')}>
       {controlsNodes.value && <LeaderButtons status={status} />}

@@ -83,7 +83,7 @@ function EventText({ line }: { line: FeedLine }) {
 
 const LINES_PRESENTED = 4;
 
-/** The short feed of a lesson or a replay. The newest event is shown large. */
+/** The short feed of a replay. The newest event is shown large. */
 export function NewestEvents() {
   // The proxy's changes of routes follow each election, and would replace its winner at once.
   const isShown = (line: FeedLine) => FILTERS.important(line) && line.kind !== 'routing';

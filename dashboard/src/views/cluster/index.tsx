@@ -3,7 +3,7 @@
  * what has happened. The button Details adds the rest. If the backend is etcd, what etcd does not report is left out.
  */
 import { findLeader } from '../../state/consistent-view.js';
-import { cursor, frame, isDetailed, isOverEtcd, isPresenting, lesson } from '../../state/store.js';
+import { cursor, frame, isDetailed, isOverEtcd, isPresenting } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { Actions, ClusterActions } from './actions.js';
 import { Feed, NewestEvents } from './feed.js';
@@ -11,25 +11,22 @@ import { Legend } from './legend.js';
 import { Links } from './links.js';
 import { Logs } from './logs.js';
 import { NodeTable } from './node-table.js';
-import { hasAdaptiveTimeouts, Overview } from './overview.js';
+import { Overview } from './overview.js';
 import { Ring } from './ring/ring.js';
 import { Headline, Story } from './story.js';
 
 export function ClusterView() {
   const status = frame.value?.status;
   if (status === undefined) return <p class="empty">{t('loading …')}</p>;
-  const isLesson = lesson.value !== null;
-  // A lesson, a lecture and the replay of an election go vote by vote, so they show the events with their reasons.
+  // A lecture and the replay of an election go vote by vote, so they show the events with their reasons.
   const isStepwise =
-    isLesson || (cursor.value !== null && (isPresenting.value || findLeader(status) === undefined));
-  // The texts of a lesson take the room below the picture.
-  const areLogsBeside = isLesson && !isDetailed.value;
+    cursor.value !== null && (isPresenting.value || findLeader(status) === undefined);
   return (
     <div class={`cluster ${isDetailed.value ? 'detailed' : ''}`}>
       <section class="picture" aria-label={t('the cluster')}>
         <Ring status={status} />
-        {(isDetailed.value || isLesson) && <Legend />}
-        {!isOverEtcd.value && !areLogsBeside && <Logs />}
+        {isDetailed.value && <Legend />}
+        {!isOverEtcd.value && <Logs />}
         {isDetailed.value && !isOverEtcd.value && (
           <div class="beside">
             <Links />
@@ -41,7 +38,6 @@ export function ClusterView() {
       <section class="panel" aria-label={t('state')}>
         <Headline status={status} />
         {!isOverEtcd.value && <Actions status={status} />}
-        {areLogsBeside && (hasAdaptiveTimeouts() ? <Overview status={status} /> : <Logs />)}
         {!isDetailed.value && (isStepwise ? <NewestEvents /> : <Story status={status} />)}
         {isDetailed.value && <NodeTable />}
         {isDetailed.value && <Feed />}

@@ -1,23 +1,16 @@
 /**
  * The table of logs has a row for each node and a column for each index, so that the user sees where logs differ. A
  * committed entry is filled, an uncommitted one outlined, and a missing one dashed. Each shows its term.
- * Internal entries are folded away. Lessons and the details show them as narrow cells, and the leader's indexes too.
+ * Internal entries are folded away. The details show them as narrow cells, and the leader's indexes too.
  */
 import type { LogCell, MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import { findLeader } from '../../state/consistent-view.js';
 import { cellsIn, selectColumns, type Column } from '../../state/log-columns.js';
 import { createLabeller } from '../../state/log-labels.js';
-import {
-  drawnCell,
-  frame,
-  isDetailed,
-  isPresenting,
-  lesson,
-  viewpoint,
-} from '../../state/store.js';
+import { drawnCell, frame, isDetailed, isPresenting, viewpoint } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { displayRole, shortName, termClass, termLabel } from '../labels.js';
-import { useWidth } from '../widgets/hooks.js';
+import { useSize } from '../widgets/hooks.js';
 
 const COLUMNS_MAX = 48;
 /** In characters. Internal entries need some of the room. */
@@ -28,19 +21,17 @@ const SIZES = { character: 7.3, folded: 7, cell: 13 } as const;
 const PRESENTATION_SIZES = { ...SIZES, character: 9.7 } as const;
 const NAME_PX_MAX = 80;
 
-const showsInternals = (): boolean => isDetailed.value || lesson.value !== null;
-
 function fitColumns(members: readonly MemberStatus[], width: number) {
-  const labelLength = showsInternals() ? LABEL_LENGTHS.short : LABEL_LENGTHS.long;
+  const labelLength = isDetailed.value ? LABEL_LENGTHS.short : LABEL_LENGTHS.long;
   const sizes = isPresenting.value ? PRESENTATION_SIZES : SIZES;
   const widthOf = (texts: readonly string[]): number =>
     sizes.character * Math.max(0, ...texts.map(({ length }) => length));
-  const candidates = selectColumns(members, COLUMNS_MAX, showsInternals());
+  const candidates = selectColumns(members, COLUMNS_MAX, isDetailed.value);
   const toLabel = createLabeller(cellsIn(members, candidates), labelLength);
   const nameWidth = Math.min(NAME_PX_MAX, 1.3 * widthOf(members.map(({ name }) => name)));
   const peerWidth = widthOf([t('next'), String((candidates.at(-1)?.index ?? 0) + 1)]);
   let freeWidth =
-    width - nameWidth - sizes.cell - (showsInternals() ? 2 * (peerWidth + sizes.cell) : 0);
+    width - nameWidth - sizes.cell - (isDetailed.value ? 2 * (peerWidth + sizes.cell) : 0);
   const columns: Column[] = [];
   for (const column of candidates.toReversed()) {
     const cells = cellsIn(members, [column]);
@@ -56,7 +47,7 @@ function fitColumns(members: readonly MemberStatus[], width: number) {
 
 function describeLogs(divergesAt: number | null): string {
   if (divergesAt !== null) return t('Logs: different from entry {index}', { index: divergesAt });
-  if (!showsInternals()) return t('The newest writes in each log');
+  if (!isDetailed.value) return t('The newest writes in each log');
   const name = viewpoint.value?.name;
   return name === undefined
     ? t('Logs')
@@ -64,7 +55,7 @@ function describeLogs(divergesAt: number | null): string {
 }
 
 export function Logs() {
-  const [container, width] = useWidth<HTMLDivElement>();
+  const [container, width] = useSize<HTMLDivElement>();
   const members = frame.value?.status.members ?? [];
   const { columns, toLabel } = fitColumns(members, width);
   const divergesAt = findDivergence(members, columns);
@@ -83,7 +74,7 @@ export function Logs() {
                 {isFolded ? <span class="unseen">{index}</span> : index}
               </th>
             ))}
-            {showsInternals() && (
+            {isDetailed.value && (
               <>
                 <th
                   scope="col"
@@ -114,7 +105,7 @@ export function Logs() {
                   />
                 ))}
                 {columns.length === 0 && <td class="missing">{t('none')}</td>}
-                {showsInternals() && (
+                {isDetailed.value && (
                   <>
                     <td class="peer">{peer?.matchIndex ?? '–'}</td>
                     <td class="peer">{peer?.nextIndex ?? '–'}</td>
@@ -129,7 +120,7 @@ export function Logs() {
   );
 }
 
-function Cell({
+export function Cell({
   member,
   column: { index, isFolded },
   divergesAt,

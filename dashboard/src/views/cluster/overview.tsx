@@ -5,7 +5,7 @@
 import type { ComponentChildren } from 'preact';
 import type { ClusterStatus, Failover, MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import { findLeader } from '../../state/consistent-view.js';
-import { frame, nodeName } from '../../state/store.js';
+import { nodeName } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { formatBytes, formatKeyCount, formatMs, formatTime } from '../formats.js';
 import type { Severity } from './sentences.js';
@@ -13,10 +13,7 @@ import type { Severity } from './sentences.js';
 const QUOTA_WARNING_FRACTION = 0.8;
 
 /** The value of `fixedMsMin` for a node that adapts its election timeout to the network. */
-const ADAPTIVE = 0;
-export const hasAdaptiveTimeouts = (): boolean =>
-  frame.value?.status.members.some(({ status }) => status?.timeout?.fixedMsMin === ADAPTIVE) ??
-  false;
+export const ADAPTIVE = 0;
 
 export function Overview({ status }: { status: ClusterStatus }) {
   const failover = status.proxies[0]?.lastFailover;

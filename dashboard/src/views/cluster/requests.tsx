@@ -6,7 +6,7 @@ import { useRef, useState } from 'preact/hooks';
 import type { MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import { describeFailure, type CallStatus } from '#simulator/playground/index.js';
 import { NO_NODE } from '../../sources/source.js';
-import { applyAction, leaveLesson } from '../../state/commands.js';
+import { applyAction } from '../../state/commands.js';
 import { calls, isDetailed, isTrafficOn, sourceKind, nodeName } from '../../state/store.js';
 import { TRAFFIC_PREFIX, trafficCounts } from '../../state/traffic.js';
 import { t, translate } from '../../texts/translations.js';
@@ -97,7 +97,6 @@ function describeOutcome(call: CallStatus): Sentence {
 
 export function TrafficSwitch() {
   const toggle = (): void => {
-    leaveLesson();
     isTrafficOn.value = !isTrafficOn.value;
   };
   const counts = trafficCounts.value;

@@ -9,7 +9,7 @@ import { showToast } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { formatBytes } from '../formats.js';
 import { saveFile } from '../sharing.js';
-import { useWidth } from '../widgets/hooks.js';
+import { useSize } from '../widgets/hooks.js';
 import { LongList } from '../widgets/long-list.js';
 
 const FILE_NAME_LENGTH_MAX = 80;
@@ -31,7 +31,7 @@ export function Value({ name, value }: { name: Bytes; value: Bytes }) {
     const text = toText(value) ?? '';
     return splitLines(format === 'json' ? indentJson(text) : text);
   }, [value, format]);
-  const [container, width] = useWidth<HTMLDivElement>();
+  const [container, width] = useSize<HTMLDivElement>();
   const bytesPerRow = width >= WIDE_DUMP_PX ? 16 : 8;
   const rowCount = lines?.length ?? Math.ceil(value.length / bytesPerRow);
   return (

@@ -1,6 +1,6 @@
 /**
  * The Lessons view, in which the user chooses a language and a lesson, or starts an empty playground. The lessons are
- * the scenarios that also run as tests. lesson-strip.tsx guides the user through the chosen one.
+ * the scenarios that also run as tests. lesson-view.tsx guides the user through the chosen one.
  */
 import { useEffect } from 'preact/hooks';
 import { COURSE, LANGUAGES } from '#simulator/scenarios/index.js';

@@ -3,7 +3,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import { formatNumber } from '../../texts/translations.js';
 import { formatTime } from '../formats.js';
-import { useWidth } from '../widgets/hooks.js';
+import { useSize } from '../widgets/hooks.js';
 
 const HEIGHT = 150;
 /** The vertical axis ends a little above the highest value. */
@@ -25,7 +25,7 @@ interface Props {
 }
 
 export function Chart({ times, values, unit, label, onHover }: Props) {
-  const [box, width] = useWidth<HTMLDivElement>();
+  const [box, width] = useSize<HTMLDivElement>();
   const plot = useRef<uPlot | null>(null);
   useEffect(() => {
     if (box.current === null || width === 0) return;

@@ -26,8 +26,10 @@ import { summariseHealth, type Severity } from '../cluster/sentences.js';
 import { formatMs } from '../formats.js';
 
 export function Banner() {
-  const faults = listFaults(frame.value?.status);
-  const broken = frame.value?.status.broken;
+  // A lesson tells of its faults and violations itself.
+  const status = lesson.value === null ? frame.value?.status : undefined;
+  const faults = listFaults(status);
+  const broken = status?.broken;
   return (
     <div class="banners">
       {sourceError.value !== null && (
@@ -41,7 +43,7 @@ export function Banner() {
         </p>
       )}
       <HealthWarning />
-      <DivergenceAlarm />
+      <DivergenceAlarm status={status} />
       {faults.length > 0 && (
         <p class="banner warning" role="status">
           <b>{t('faults are active')}</b>
@@ -60,8 +62,7 @@ export function Banner() {
   );
 }
 
-function DivergenceAlarm() {
-  const status = frame.value?.status;
+function DivergenceAlarm({ status }: { status: ClusterStatus | undefined }) {
   if (status?.health?.statesDiffer !== true) return null;
   const problems = status.members.filter(({ problem }) => problem !== '');
   return (

@@ -59,15 +59,19 @@ export function usePolled<Value>(
   return polled;
 }
 
-/** Returns a ref for an element, and the width of its content in px. The width is 0 until it is drawn. */
-export function useWidth<Target extends Element>(): readonly [RefObject<Target | null>, number] {
+/** Returns a ref for an element, and the width and height of its content in px. Both are 0 until it is drawn. */
+export function useSize<Target extends Element>(): readonly [
+  RefObject<Target | null>,
+  number,
+  number,
+] {
   const element = useRef<Target>(null);
-  const [width, setWidth] = useState(0);
+  const [size, setSize] = useState({ width: 0, height: 0 });
   useLayoutEffect(() => {
     if (element.current === null) return;
-    const observer = new ResizeObserver(([entry]) => setWidth(entry?.contentRect.width ?? 0));
+    const observer = new ResizeObserver(([entry]) => entry && setSize(entry.contentRect));
     observer.observe(element.current);
     return () => observer.disconnect();
   }, []);
-  return [element, width];
+  return [element, size.width, size.height];
 }

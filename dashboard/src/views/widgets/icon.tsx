@@ -10,9 +10,28 @@ const PATHS = {
   pause: 'M5.5 3v10M10.5 3v10',
   back: 'M4 3.5v9M12 3.5v9L6.5 8z',
   forward: 'M12 3.5v9M4 3.5v9L9.5 8z',
+  again: 'M3 8a5 5 0 1 0 1.5-3.5L3 6M3 2.5V6h3.5',
+  list: 'M3 4h10M3 8h10M3 12h10',
+  link: 'M6.5 5H5a3 3 0 0 0 0 6h1.5M9.5 5H11a3 3 0 0 1 0 6H9.5M5.5 8h5',
+  close: 'M4 4l8 8M12 4l-8 8',
   clock: 'M8 2.5a5.5 5.5 0 1 0 0 11 5.5 5.5 0 0 0 0-11M8 5v3l2 1.5',
   bin: 'M3 4.5h10M6.5 4.5v-2h3v2M4.5 4.5l.5 9h6l.5-9',
 } as const;
+
+type ButtonProps = {
+  name: keyof typeof PATHS;
+  label: string;
+  disabled?: boolean;
+  onClick: () => void;
+};
+
+export function IconButton({ name, label, disabled = false, onClick }: ButtonProps) {
+  return (
+    <button type="button" aria-label={label} title={label} disabled={disabled} onClick={onClick}>
+      <Icon name={name} />
+    </button>
+  );
+}
 
 export function Icon({ name }: { name: keyof typeof PATHS }) {
   return (

@@ -28,6 +28,7 @@ export interface Position extends Point {
 export type Positions = ReadonlyMap<number, Position>;
 
 export interface Layout {
+  readonly kind: 'wide' | 'tall' | 'slide';
   readonly viewBox: string;
   readonly positions: Positions;
   /** The centre of the clients, if there is room for them, and the middle of the upper edge of the proxy's card. */
@@ -64,6 +65,7 @@ export function wideLayout(members: readonly MemberStatus[], hasProxy: boolean):
     y: height / 2 - 62,
   };
   return {
+    kind: 'wide',
     viewBox: `${hasProxy ? -428 : -304} ${-height / 2} 660 ${height}`,
     clients: { x: proxy.x, y: Math.max(26 - height / 2, proxy.y - 56) },
     proxy,
@@ -89,9 +91,42 @@ export function tallLayout(members: readonly MemberStatus[], hasProxy: boolean):
   });
   const bottom = Math.max(0, ...[...positions.values()].map(({ y }) => y)) + 62;
   return {
+    kind: 'tall',
     viewBox: `-178 ${top} 356 ${bottom - top}`,
     proxy,
     positions,
+  };
+}
+
+/**
+ * For a lesson: a closed ring, which is as flat as its room demands. `aspect` is the room's height divided by its width.
+ * A proxy is a small box on the left, and the ring then turns its gap towards it.
+ */
+export function lessonLayout(
+  members: readonly MemberStatus[],
+  hasProxy: boolean,
+  aspect: number,
+): Layout {
+  const count = members.length;
+  const [width, labelHeight] = [count > 5 ? 480 : 380, 70];
+  const firstAngle = hasProxy ? Math.PI / count - Math.PI / 2 : -Math.PI / count;
+  const angleOf = (index: number): number => firstAngle + (2 * Math.PI * index) / count;
+  const levels = members.map((_, index) => -Math.cos(angleOf(index)));
+  const [top, bottom] = [Math.min(...levels), Math.max(...levels)];
+  const spreadMin = hasProxy ? 30 * count : 32 * count - 48;
+  const spread = Math.max(spreadMin, Math.min(54 * count, width * aspect - 2 * labelHeight));
+  const radius = { x: width / 2 - (hasProxy ? 100 : 66), y: spread / Math.max(1, bottom - top) };
+  const proxy = { x: 60 - width / 2, y: 0 };
+  const place = (angle: number): Position => {
+    const x = radius.x * Math.sin(angle) + (hasProxy ? 36 : 0);
+    const y = radius.y * (-Math.cos(angle) - (top + bottom) / 2);
+    return { x, y, port: proxy, bend: { x: x - 50, y: 0 }, isLabelAbove: y < -1 };
+  };
+  return {
+    kind: 'slide',
+    viewBox: `${-width / 2} ${-spread / 2 - labelHeight} ${width} ${spread + 2 * labelHeight}`,
+    proxy,
+    positions: new Map(members.map(({ node }, index) => [node, place(angleOf(index))])),
   };
 }
 

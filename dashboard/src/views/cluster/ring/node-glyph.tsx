@@ -12,13 +12,14 @@ import { NODE_RADIUS, TIMER_RADIUS, type Position } from './geometry.js';
 
 /** The vertical distance of a node's name from its centre. */
 const NAME_OFFSET = { above: -39, below: 48 };
+const NOTE_OFFSET = { above: -55, below: 63 };
 const VOTE_DOT = { radius: 4, spacing: 11, distance: TIMER_RADIUS + 10 };
 /** A longer label omits the role, which the icon also shows. */
 const LABEL_CHARACTERS_MAX = 19;
 
-type Props = { member: MemberStatus; centre: Position; atMs: number };
+type Props = { member: MemberStatus; centre: Position; note: string; atMs: number };
 
-export function NodeGlyph({ member, centre, atMs }: Props) {
+export function NodeGlyph({ member, centre, note, atMs }: Props) {
   const role = displayRole(member);
   const { status, node, name } = member;
   const isSelected = selectedNode.value === node;
@@ -47,6 +48,11 @@ export function NodeGlyph({ member, centre, atMs }: Props) {
           <tspan class="role"> {t(role)}</tspan>
         )}
       </text>
+      {note !== '' && (
+        <text class="remark" dy={centre.isLabelAbove ? NOTE_OFFSET.above : NOTE_OFFSET.below}>
+          {note}
+        </text>
+      )}
       {isRunning && isCampaigning && (
         <Votes
           granted={status.election?.granted.length ?? 0}

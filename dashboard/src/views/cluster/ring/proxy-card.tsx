@@ -2,7 +2,8 @@
  * Draws the proxy and its four duties. Each node has a row with its health and its numbers of writes and reads. A route
  * leads from the row to the node, and shows what the node gets now. The election queue is below the rows.
  *
- * All of this is the router's own view, which may be behind the real state of the nodes.
+ * All of this is the router's own view, which may be behind the real state of the nodes. A lesson shows only the
+ * routes and the length of the queue.
  */
 import type { ProxyStatus, RouteStatus } from '#proto/generated/relevo/v1/status.js';
 import { frame, nodeName, timeline } from '#dashboard/src/state/store.js';
@@ -88,12 +89,29 @@ export function ProxyCard({
     position,
     traffic: trafficTo(node, proxy, atMs),
   }));
+  const routes = rows.map(({ node, position, traffic }) => (
+    <Route key={node} position={position} traffic={traffic} />
+  ));
+  if (layout.kind === 'slide') {
+    return (
+      <g class="proxy">
+        {routes}
+        <g transform={`translate(${layout.proxy.x} ${layout.proxy.y})`}>
+          <rect class="box" x={-46} y={-24} width={92} height={48} rx={10} />
+          <text class="title" y={-4}>
+            {proxy.name}
+          </text>
+          <text class={proxy.queued > 0 ? 'warning' : ''} y={14}>
+            {t('{count} waiting', { count: proxy.queued })}
+          </text>
+        </g>
+      </g>
+    );
+  }
   return (
     <g class={`proxy ${proxy.up ? '' : 'down'}`}>
       <Clients layout={layout} />
-      {rows.map(({ node, position, traffic }) => (
-        <Route key={node} position={position} traffic={traffic} />
-      ))}
+      {routes}
       <g transform={`translate(${layout.proxy.x - CARD.width / 2} ${layout.proxy.y})`}>
         <rect class="box" width={CARD.width} height={cardHeight(rows.length)} rx={10} />
         <text class="title start" x={PADDING} y={22}>

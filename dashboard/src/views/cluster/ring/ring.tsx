@@ -23,7 +23,7 @@ import {
 import { t } from '#dashboard/src/texts/translations.js';
 import { formatEvent } from '../../formats.js';
 import { displayRole, flightClass, TERM_COLOURS, termClass } from '../../labels.js';
-import { useWidth } from '../../widgets/hooks.js';
+import { useSize } from '../../widgets/hooks.js';
 import { isLinkOpen } from '../links.js';
 import { Flights } from './flights.js';
 import {
@@ -33,6 +33,7 @@ import {
   tallLayout,
   TIMER_RADIUS,
   wideLayout,
+  type Layout,
   type Positions,
 } from './geometry.js';
 import { NodeGlyph } from './node-glyph.js';
@@ -52,23 +53,30 @@ const MESSAGE_CLASSES = [
 ];
 
 export function Ring({ status }: { status: ClusterStatus }) {
-  const [stage, width] = useWidth<HTMLDivElement>();
+  const [stage, width] = useSize<HTMLDivElement>();
+  const toLayout = (width || innerWidth) < WIDE_PX_MIN ? tallLayout : wideLayout;
   return (
     <div class="stage" ref={stage}>
-      <Drawing status={status} isTall={(width || innerWidth) < WIDE_PX_MIN} />
+      <Drawing status={status} layout={toLayout(status.members, status.proxies.length > 0)} />
     </div>
   );
 }
 
-function Drawing({ status, isTall }: { status: ClusterStatus; isTall: boolean }) {
+interface DrawingProps {
+  readonly status: ClusterStatus;
+  readonly layout: Layout;
+  /** Returns a second line for the label of a node. */
+  readonly noteOf?: (member: MemberStatus) => string;
+}
+
+export function Drawing({ status, layout, noteOf }: DrawingProps) {
   const { members, links, flights, atMs } = status;
   // Proxies do not know each other, so a status has only the one that serves this dashboard.
   const [proxy] = status.proxies;
-  const layout = (isTall ? tallLayout : wideLayout)(members, proxy !== undefined);
   const { positions } = layout;
   return (
     <svg
-      class={isTall ? 'ring' : 'ring wide'}
+      class={`ring ${layout.kind}`}
       viewBox={layout.viewBox}
       role="img"
       aria-label={[describeCluster(members), ...status.proxies.map(describeProxy)].join('. ')}
@@ -89,7 +97,15 @@ function Drawing({ status, isTall }: { status: ClusterStatus; isTall: boolean })
       {members.map((member) => {
         const centre = positions.get(member.node);
         return (
-          centre && <NodeGlyph key={member.node} member={member} centre={centre} atMs={atMs} />
+          centre && (
+            <NodeGlyph
+              key={member.node}
+              member={member}
+              centre={centre}
+              note={noteOf?.(member) ?? ''}
+              atMs={atMs}
+            />
+          )
         );
       })}
       <VoteReplies positions={positions} />

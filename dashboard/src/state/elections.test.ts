@@ -50,6 +50,11 @@ test('an election between two frames can be followed step by step', () => {
   expect(statusOf(BOB, 150)).toMatchObject({ role: 'leader', election: undefined });
 });
 
+test('the winner stays the leader when its report as a candidate arrives late', () => {
+  const late = { ...statusAt(frame, [next], lines, 140), atMs: 170 };
+  expect(statusAt(late, [], lines, 170).members[1]?.status?.role).toBe('leader');
+});
+
 test('a killed node stays down while the proxy knows only that it is silent', () => {
   const silent = { ...frame, members: frame.members.map((each) => ({ ...each, state: 'silent' })) };
   const states = statusAt(silent, [next], lines, 110).members.map(({ state }) => state);

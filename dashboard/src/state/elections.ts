@@ -9,6 +9,7 @@ import type {
   MemberStatus,
   NodeStatus,
 } from '#proto/generated/relevo/v1/status.js';
+import { isSimulated, REPORT_AGE_MS_MAX } from './consistent-view.js';
 
 /** An election that takes longer than this is told as an outage. */
 export const OUTAGE_MS = 3_000;
@@ -32,9 +33,7 @@ export function statusAt(
 ): ClusterStatus {
   const events = lines.filter((line) => isElectionLine(line) && line.atMs <= atMs);
   const members = status.members.map((member) =>
-    isDownAt(member, later, atMs)
-      ? { ...member, state: 'down' }
-      : memberAt(member, status.atMs, events),
+    isDownAt(member, later, atMs) ? { ...member, state: 'down' } : memberAt(member, status, events),
   );
   const isSame = members.every((member, index) => member === status.members[index]);
   if (isSame) return status;
@@ -64,15 +63,25 @@ function isDownAt(
 
 function memberAt(
   member: MemberStatus,
-  frameMs: number,
+  frame: ClusterStatus,
   events: readonly FeedLine[],
 ): MemberStatus {
   const { status, seenMsAgo, state } = member;
   if (status === undefined || state !== 'up') return member;
-  // The node's report is `seenMsAgo` older than the frame.
-  const eventsSinceReport = events.filter(({ atMs }) => atMs > frameMs - seenMsAgo);
+  // The node's report arrived `seenMsAgo` before the frame. But a real one may have been on its way while the node won.
+  const arrivedMs = frame.atMs - seenMsAgo;
+  const earliestMs = isSimulated(frame) ? arrivedMs : arrivedMs - REPORT_AGE_MS_MAX;
+  const eventsSinceReport = events.filter(
+    (line) => line.atMs > (isLaterVictory(line, status) ? earliestMs : arrivedMs),
+  );
   const next = eventsSinceReport.reduce(applyEvent, status);
   return next === status ? member : { ...member, status: next };
+}
+
+/** Whether the node wins an election that it had not yet won in its report. */
+function isLaterVictory({ node, role }: FeedLine, report: NodeStatus): boolean {
+  if (node !== report.node || role?.role !== 'leader') return false;
+  return role.term > report.term || (role.term === report.term && report.role === 'candidate');
 }
 
 /** The status of a node after an event of this node, or after another node voted for it. */

@@ -68,6 +68,15 @@ test('a replay tells its own failover, although its frames have the previous one
   expect(told(200_210, after)).toMatch(/^The leader bob stopped .* cy for term 3. t3 means/);
 });
 
+test('beside a leader that was just elected, an older health does not deny writes', () => {
+  const detail = (bob: string, agoMs: number) =>
+    summariseHealth(cluster(['down', bob, 'follower'], { ...FAILOVER, agoMs }, { serves: false }))
+      .detail;
+  expect(detail('leader', 50)).toBe('a majority is 2');
+  expect(detail('candidate', 50)).toBe('no writes possible');
+  expect(detail('leader', 5_000)).toBe('no writes possible');
+});
+
 test('a leader that handed over was never away', () => {
   const handover = { ...FAILOVER, cause: 'handover' };
   expect(story(cluster(['follower', 'leader', 'follower'], handover))).not.toContain('is back');

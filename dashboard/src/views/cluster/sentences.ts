@@ -23,6 +23,15 @@ export interface Sentence {
   readonly tone: Severity;
 }
 
+/** Followers count as healthy only with their next report after an election. That takes up to this long. */
+const HEALTH_LAG_MS = 500;
+
+function hasJustElected(status: ClusterStatus): boolean {
+  const failover = status.proxies[0]?.lastFailover;
+  if (failover === undefined || failover.agoMs > HEALTH_LAG_MS) return false;
+  return failover.term === findLeader(status)?.status?.term;
+}
+
 /** The health that `relevo cluster` reports, while a leader serves. Otherwise it counts the nodes that run. */
 export function summariseHealth(status: ClusterStatus): {
   severity: Severity;
@@ -34,10 +43,10 @@ export function summariseHealth(status: ClusterStatus): {
     return { severity: 'bad', summary: t('state unknown'), detail: '' };
   const up = members.filter(({ state }) => state === 'up').length;
   const running = t('{up} of {all} running', { up, all: members.length });
-  if (health?.serves === false)
+  if (health?.serves === false && !hasJustElected(status))
     return { severity: 'bad', summary: running, detail: t('no writes possible') };
   // In a replay, the members can be newer than the health.
-  if (health === undefined || health.votersCounted > up) {
+  if (health === undefined || !health.serves || health.votersCounted > up) {
     const degradedSeverity = 2 * up > members.length ? 'warning' : 'bad';
     const detail = t('a majority is {count}', { count: Math.floor(members.length / 2) + 1 });
     return {

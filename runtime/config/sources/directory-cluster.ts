@@ -69,8 +69,8 @@ export function findDirectoryCluster(dataRoot: string): DirectoryCluster {
   if (first === undefined) {
     if (readSavedCluster(dataRoot) === null) return { type: 'none' };
     const problem =
-      `the cluster of this directory (${dataRoot}) is not running; start it with ${COMMAND_NAMES.start}, or connect to ` +
-      'another cluster with --endpoints HOST:PORT';
+      `the cluster of this directory (${dataRoot}) is not running; start it with ${COMMAND_NAMES.start}, or wait for ` +
+      'its proxy if you have started that yourself, or connect to another cluster with --endpoints HOST:PORT';
     return { type: 'unreachable', problem };
   }
   const endpoints = running.flatMap((each) => each.endpoints);

@@ -12,3 +12,6 @@ services:
     <<: *slow
     platform: linux/arm64
     build: { args: { BASE: 'arm64v8/node:24-trixie-slim' } }
+  # A new cluster waits for all its nodes, so the proxy is not ready before the emulated one.
+  proxy:
+    healthcheck: { start_period: 3m }

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import type { Cluster } from '#tools/cluster/index.js';
+import { type Cluster, poll } from '#tools/cluster/index.js';
 import { Load } from '../../load/load.js';
 import { choosePort } from '#tools/cluster/ports.js';
 import { needs } from '../../jest/needs.js';
@@ -11,6 +11,7 @@ import { afterTest, leaderOf, sharedCluster, temporaryDirectory, until } from '.
 import { OBSERVED } from './cluster.js';
 
 const FILE = join(import.meta.dirname, '../../../deploy/monitoring/grafana/relevo.json');
+const WAIT_MS_MAX = 45_000;
 const isInstalled = spawnSync('prometheus', ['--version']).status === 0;
 
 interface Series {
@@ -68,6 +69,17 @@ async function startPrometheus({ nodes, proxies }: Cluster): Promise<Query> {
   return query;
 }
 
+/** The titles of the panels for which no query finds a series. */
+async function emptyPanels(panels: Dashboard['panels'], query: Query): Promise<string[]> {
+  const titles: string[] = [];
+  for (const { title, targets } of panels) {
+    if (targets === undefined) continue;
+    const found = await Promise.all(targets.map(({ expr }) => query(expr)));
+    if (found.flat().length === 0) titles.push(title);
+  }
+  return titles;
+}
+
 needs('prometheus', isInstalled)('Prometheus', () => {
   test('has data for each panel of the dashboard, and for the mark of a failover', async () => {
     const text = readFileSync(FILE, 'utf8').replaceAll('$job', 'relevo');
@@ -78,19 +90,20 @@ needs('prometheus', isInstalled)('Prometheus', () => {
     const load = new Load({ clients, callers: 2, writesPerSecond: 20, prefix });
     afterTest(() => load.stop());
     load.start();
-    const leaders = async (): Promise<number> => (await query('etcd_server_is_leader == 1')).length;
-    await until('a leader is shown', async () => (await leaders()) === 1);
+    const count = async (expression: string): Promise<number> => (await query(expression)).length;
+    // The mark of a failover needs a term from before it.
+    const targets = cluster.nodes.length + cluster.proxies.length;
+    await until('each process is scraped', async () => (await count('up == 1')) === targets);
+    const leaders = (): Promise<number> => count('etcd_server_is_leader == 1');
+    await until('a leader is shown', async () => (await leaders()) >= 1);
     await cluster.kill(await leaderOf(cluster));
-    await until('the next leader is shown', async () => (await leaders()) === 2);
-    const empty: string[] = [];
-    for (const panel of panels) {
-      const found = await Promise.all(panel.targets?.map(({ expr }) => query(expr)) ?? []);
-      if (panel.targets !== undefined && found.flat().length === 0) empty.push(panel.title);
-    }
-    expect(empty).toEqual([]);
+    await until('the next leader is shown', async () => (await leaders()) >= 2);
+    // A rate needs two scrapes, and each process is scraped at its own time.
+    await poll(WAIT_MS_MAX, async () => (await emptyPanels(panels, query)).length === 0 || null);
+    expect(await emptyPanels(panels, query)).toEqual([]);
     for (const { expr, target } of annotations.list) {
       expect(target.expr).toBe(expr);
-      expect((await query(expr)).length).toBeGreaterThan(0);
+      expect(await count(expr)).toBeGreaterThan(0);
     }
   });
 });

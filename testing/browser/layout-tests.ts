@@ -83,7 +83,7 @@ export function testLayout(): void {
       expect(problems).toEqual([]);
       // The check finds a text that is cut off.
       await watched.page.evaluate(
-        "document.querySelector('h1').style.cssText = 'width: 2em; overflow: hidden'",
+        "document.querySelector('h1').style.cssText = 'max-width: 2em; white-space: nowrap; overflow: hidden'",
       );
       expect((await watched.overflows()).join()).toMatch(/H1/);
       await watched.end();

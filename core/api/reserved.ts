@@ -2,7 +2,7 @@
  * The keys and leases that are reserved in an etcd cluster behind a proxy. The proxy keeps a record of each write
  * there, to deduplicate retries, and hides the records from clients
  * (services/proxy/over-etcd/exactly-once/records.ts).
- * Relevo's nodes reserve other leases for keys with a time to live. One more key belongs to `npm start`.
+ * Relevo's nodes reserve other lease ids for the deadlines of keys. One more key belongs to `npm start`.
  */
 import type { Int64 } from '../protobuf/index.js';
 
@@ -21,33 +21,36 @@ export function isReservedLease(id: Int64): boolean {
 }
 
 /**
- * The id of a key's own lease has the digits 800EMMMNNNNNNNNN: its time to live is at most MMM × 10^E seconds, and N is a serial
- * number. Leases have no history, but keys have. So a backup or an archive can restore a key whose lease ended before it was listed.
+ * A key with a time to live has this number plus its deadline in the field `lease`. So each version of a key has its
+ * own deadline, and etcd's clients see that the key expires. No lease has such an id: it is only a time, which the keys
+ * of different users can have in common.
  */
-const FIRST_OWN_LEASE = 8e15;
-const SERIAL_COUNT = 1e9;
-const MANTISSA_COUNT = 1e3;
-const OWN_LEASE_COUNT = 1e13;
+const DEADLINE_BASE = 8e15;
+/** In the year 2603. The longest time to live is 285 years. */
+const DEADLINE_MS_MAX = 2e13;
 
-export function isOwnLease(id: Int64): boolean {
-  return id >= FIRST_OWN_LEASE && id < FIRST_OWN_LEASE + OWN_LEASE_COUNT;
+export function isDeadline(lease: Int64): boolean {
+  return lease >= DEADLINE_BASE && lease <= DEADLINE_BASE + DEADLINE_MS_MAX;
 }
 
-/** `ttl` is in seconds, from 1 to 9e9. */
-export function ownLeaseId(ttl: number, serial: number): number {
-  let [mantissa, exponent] = [ttl, 0];
-  for (; mantissa >= MANTISSA_COUNT; exponent++) mantissa = Math.ceil(mantissa / 10);
-  return (
-    FIRST_OWN_LEASE +
-    (exponent * MANTISSA_COUNT + mantissa) * SERIAL_COUNT +
-    (serial % SERIAL_COUNT)
-  );
+/** Whether the field `lease` of a pair names a lease that was granted. */
+export function isGrantedLease(lease: Int64): boolean {
+  return lease !== 0 && !isDeadline(lease);
 }
 
-/** Returns the seconds of a key's own lease, rounded up to three digits. */
-export function ttlOfOwnLease(id: Int64): number {
-  const digits = Math.floor((Number(id) - FIRST_OWN_LEASE) / SERIAL_COUNT);
-  return Math.max(1, (digits % MANTISSA_COUNT) * 10 ** Math.floor(digits / MANTISSA_COUNT));
+/** Returns the field `lease` for a deadline in whole ms since 1970. */
+export function encodeDeadline(deadlineMs: number): number {
+  return DEADLINE_BASE + Math.min(deadlineMs, DEADLINE_MS_MAX);
+}
+
+/** Returns the deadline in the field `lease` in ms since 1970, or Infinity if the field has no deadline. */
+export function deadlineOf(lease: Int64): number {
+  return isDeadline(lease) ? Number(lease) - DEADLINE_BASE : Infinity;
+}
+
+/** Rounds up, and returns at least 1: a due key exists until its deletion is applied. */
+export function secondsUntil(deadlineMs: number, nowMs: number): number {
+  return Math.max(1, Math.ceil((deadlineMs - nowMs) / 1_000));
 }
 
 /** `npm start` measures a failover by deleting this key. The key does not exist, so the deletion changes no data. */

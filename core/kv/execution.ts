@@ -5,7 +5,7 @@
  * needs no rollback. All changes of an operation get the same revision. The generators yield when `counter.left`, their
  * budget of work, is used up (`work.ts`).
  */
-import { isOwnLease } from '../api/reserved.js';
+import { isDeadline, isGrantedLease } from '../api/reserved.js';
 import { copies } from '../protobuf/index.js';
 import { AnswerReader } from './ranges/answer-reader.js';
 import type { Item } from './data/item.js';
@@ -17,7 +17,7 @@ import {
   revisionInFuture,
   noKeyToKeep,
   leaseNotFound,
-  leaseOfKey,
+  otherDeadline,
 } from './refusal.js';
 import { checkQuota, type State } from './state.js';
 import type { StoredPair } from './data/stored-pair.js';
@@ -179,13 +179,16 @@ export function listSteps(operation: Operation, branches: Branches): readonly Si
 
 type KeysAndLeases = Pick<State, 'keyspace' | 'leases'>;
 
-/** Refuses a put whose lease does not exist or belongs to another key, or that keeps the value or the lease of a missing key. */
+/**
+ * Refuses a put whose lease does not exist, whose deadline is not the key's own, or that keeps the value or the lease of
+ * a missing key.
+ */
 export function checkPut(
   { key, lease, ignoreValue, ignoreLease }: Put,
   { keyspace, leases }: KeysAndLeases,
 ): Refused | null {
-  if (lease !== NO_LEASE && leases.get(lease) === undefined) return leaseNotFound(lease);
-  if (isOwnLease(lease) && keyspace.get(key)?.lease !== lease) return leaseOfKey(lease);
+  if (isGrantedLease(lease) && leases.get(lease) === undefined) return leaseNotFound(lease);
+  if (isDeadline(lease) && keyspace.get(key)?.lease !== lease) return otherDeadline(lease);
   const needsExistingKey = ignoreValue ?? ignoreLease;
   return needsExistingKey && keyspace.get(key) === undefined ? noKeyToKeep(key) : null;
 }

@@ -1,12 +1,12 @@
 /**
  * The leases of the replicated state. When a lease expires or is revoked, the keys attached to it are deleted. The
- * state has no deadlines: the leader measures the deadlines on its own clock (`services/leader/expiry.ts`).
+ * leader measures the time of a lease on its monotonic clock (`services/leader/expiry.ts`).
  *
- * A key with a time to live has its own lease. That lease ends when the key leaves it, and cannot be kept alive. So the time that
- * has passed for it can be replicated: it counts from the first reading of the lease clock after its grant
- * (`services/leader/lease-clock.ts`).
+ * A key with a time to live has a deadline in place of a lease (`../api/reserved.ts`). This table indexes those keys too,
+ * but a deadline is no lease: `get` does not find it, and `keysOf` yields no key for it.
  */
-import { isOwnLease } from '../api/reserved.js';
+import { deadlineOf, isDeadline } from '../api/reserved.js';
+import { DeadlineIndex } from './data/deadline-index.js';
 import type { Items } from './data/item.js';
 import { KeyIndex } from './data/key-index.js';
 import { binarySearch } from '../collections/binary-search.js';
@@ -15,8 +15,9 @@ import { NO_LEASE, type ByteString, type KeyRange, type LeaseId, type LeaseView 
 import { exclusiveEnd } from './data/key-range.js';
 import type { WorkCounter } from './work.js';
 
-/** The approximate memory of a lease, and of each key's attachment to a lease, in bytes. */
-export const MEMORY_OF_LEASE = 400;
+/** The memory of a lease at the leader, with its timer and the index of its keys, in bytes. */
+export const MEMORY_OF_LEASE = 1_000;
+/** The memory that a key needs for its lease or its deadline, in bytes. */
 export const MEMORY_OF_ATTACHMENT = 100;
 
 /** Ended leases stay in `#ordered` until they outnumber the live leases by this many. */
@@ -33,16 +34,7 @@ export const BEFORE_ALL_LEASES: LeasePosition = { granted: 0, lease: 0 };
 
 const NOT_ENDED = 0;
 
-/** The first reading of the clock after a grant, or Infinity until then. The leases of one interval share it, so a reading visits no lease. */
-interface Start {
-  clockMs: number;
-}
-
-/** A lease of a client may have been kept alive, so no time counts for it. */
-const NEVER: Start = { clockMs: Infinity };
-
-export interface Lease extends Omit<LeaseView, 'passedMs'> {
-  readonly start: Start;
+export interface Lease extends LeaseView {
   /**
    * `NOT_ENDED`, or n if this lease was the n-th lease to end. So `view` can include leases that ended after its call.
    */
@@ -50,6 +42,7 @@ export interface Lease extends Omit<LeaseView, 'passedMs'> {
 }
 
 export class LeaseTable {
+  readonly deadlines: DeadlineIndex;
   readonly #leases = new Map<LeaseId, Lease>();
   /**
    * The leases in order, including some ended ones. `view` shares this array, so the array is only appended to or
@@ -57,42 +50,19 @@ export class LeaseTable {
    */
   #ordered: Lease[] = [];
   #endedCount = 0;
-  #ownCount = 0;
-  #clockMs = 0;
-  #nextStart: Start = { clockMs: Infinity };
   readonly #keysByLease = new Map<LeaseId, KeyIndex>();
-  /** All attached keys. So the deletion of a range only visits keys with a lease. */
+  /** All keys with a lease or a deadline. The deletion of a range visits only these. */
   readonly #attachedKeys: KeyIndex;
   readonly #items: Items;
 
   constructor(items: Items) {
     this.#items = items;
+    this.deadlines = new DeadlineIndex(items);
     this.#attachedKeys = new KeyIndex(items);
   }
 
   get size(): number {
     return this.#leases.size;
-  }
-
-  /** The number of leases that belong to a key. */
-  get ownCount(): number {
-    return this.#ownCount;
-  }
-
-  get clockMs(): number {
-    return this.#clockMs;
-  }
-
-  /** Ignores a reading that is not newer than the last one. */
-  advanceClock(clockMs: number): void {
-    if (clockMs <= this.#clockMs) return;
-    this.#clockMs = clockMs;
-    this.#nextStart.clockMs = clockMs;
-    this.#nextStart = { clockMs: Infinity };
-  }
-
-  describe(lease: Lease): LeaseView {
-    return describeAt(lease, this.#clockMs);
   }
 
   get(lease: LeaseId): Lease | undefined {
@@ -122,16 +92,9 @@ export class LeaseTable {
     return id;
   }
 
-  /**
-   * Adds a lease, which must come after all other leases in the order of `LeasePosition`. It replaces a lease with the same id, and
-   * takes over its keys.
-   */
-  add({ lease, ttl, granted, passedMs }: LeaseView): void {
-    this.end(lease);
-    const isOwn = isOwnLease(lease);
-    if (isOwn) this.#ownCount++;
-    const start = passedMs === undefined ? this.#nextStart : { clockMs: this.#clockMs - passedMs };
-    const added = { lease, ttl, granted, start: isOwn ? start : NEVER, endOrder: NOT_ENDED };
+  /** Adds a lease, which must come after all other leases in the order of `LeasePosition`. */
+  add({ lease, ttl, granted }: LeaseView): void {
+    const added = { lease, ttl, granted, endOrder: NOT_ENDED };
     this.#leases.set(lease, added);
     this.#ordered.push(added);
   }
@@ -141,20 +104,24 @@ export class LeaseTable {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
     this.#leases.delete(id);
-    if (isOwnLease(id)) this.#ownCount--;
     lease.endOrder = ++this.#endedCount;
     if (this.#ordered.length < 2 * this.#leases.size + ENDED_LEASES_SLACK) return;
     this.#ordered = this.#ordered.filter((each) => each.endOrder === NOT_ENDED);
   }
 
+  /** Call it after the item has got a pair whose field `lease` is `to`. */
   moveKey(key: ByteString, item: Handle, from: LeaseId, to: LeaseId): void {
     if (from === to) return;
-    if (from !== NO_LEASE) this.#detach(key, from);
+    if (from !== NO_LEASE) this.#detach(key, item, from);
     if (to === NO_LEASE) {
       this.#attachedKeys.delete(key);
       return;
     }
-    this.#attachedKeys.set(key, item);
+    if (from === NO_LEASE) this.#attachedKeys.set(key, item);
+    if (isDeadline(to)) {
+      this.deadlines.add(key, item, deadlineOf(to));
+      return;
+    }
     let keys = this.#keysByLease.get(to);
     if (keys === undefined) this.#keysByLease.set(to, (keys = new KeyIndex(this.#items)));
     keys.set(key, item);
@@ -169,7 +136,7 @@ export class LeaseTable {
     const found = this.#attachedKeys.take(range.key, exclusiveEnd(range), max);
     for (const id of found) {
       const { key, lease } = this.#items.get(id).newest;
-      this.#detach(key, lease);
+      this.#detach(key, id, lease);
     }
     return found.length;
   }
@@ -182,12 +149,14 @@ export class LeaseTable {
     return this.#leases.size * MEMORY_OF_LEASE + this.#attachedKeys.size * MEMORY_OF_ATTACHMENT;
   }
 
-  #detach(key: ByteString, lease: LeaseId): void {
+  #detach(key: ByteString, item: Handle, lease: LeaseId): void {
+    if (isDeadline(lease)) {
+      this.deadlines.delete(key, item, deadlineOf(lease));
+      return;
+    }
     const keys = this.#keysByLease.get(lease);
     keys?.delete(key);
-    if (keys?.size !== 0) return;
-    this.#keysByLease.delete(lease);
-    if (isOwnLease(lease)) this.end(lease);
+    if (keys?.size === 0) this.#keysByLease.delete(lease);
   }
 
   /** Returns up to `max` leases after the given position, in the order in which they were granted. */
@@ -213,7 +182,7 @@ export class LeaseTable {
 
   /** Iterates over the leases as they are now, for a snapshot. Later grants and ends do not affect the iteration. */
   view(): Generator<LeaseView, undefined> {
-    return listLeasesAsOf(this.#ordered, this.#ordered.length, this.#endedCount, this.#clockMs);
+    return listLeasesAsOf(this.#ordered, this.#ordered.length, this.#endedCount);
   }
 }
 
@@ -226,16 +195,9 @@ function* listLeasesAsOf(
   ordered: readonly Lease[],
   length: number,
   endedCount: number,
-  clockMs: number,
 ): Generator<LeaseView, undefined> {
   for (let index = 0; index < length; index++) {
     const lease = ordered[index] as Lease;
-    if (lease.endOrder === NOT_ENDED || lease.endOrder > endedCount)
-      yield describeAt(lease, clockMs);
+    if (lease.endOrder === NOT_ENDED || lease.endOrder > endedCount) yield lease;
   }
-}
-
-function describeAt({ lease, ttl, granted, start }: Lease, clockMs: number): LeaseView {
-  const passedMs = clockMs - start.clockMs;
-  return passedMs < 0 ? { lease, ttl, granted } : { lease, ttl, granted, passedMs };
 }

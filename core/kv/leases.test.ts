@@ -158,12 +158,19 @@ describe('leases', () => {
     let applied = grant();
     while (applied.kind === 'grant') applied = grant();
     expect(applied).toMatchObject({ code: 'no-space' });
-    expect(driver.store.leaseCount).toBeGreaterThan(200_000);
+    expect(driver.store.leaseCount).toBeGreaterThan(75_000);
   });
 
   test('if they fill the store, the refusal says so', () => {
     const driver = new Driver();
-    driver.apply({ kind: 'member', node: 1, name: '', address: '', storeId: 'a', capacity: 4_000 });
+    driver.apply({
+      kind: 'member',
+      node: 1,
+      name: '',
+      address: '',
+      storeId: 'a',
+      capacity: 10_000,
+    });
     while (driver.store.memory < driver.store.quota) grant(driver);
     const message = expect.stringContaining('10 leases take much of it') as string;
     expect(write(driver, put('a', '1'))).toMatchObject({ code: 'no-space', message });

@@ -31,11 +31,19 @@ export function leaseExists(lease: LeaseId): Refused {
   return refused('lease-exists', `lease ${lease} exists already; use it, or choose another id.`);
 }
 
-export function leaseOfKey(lease: LeaseId): Refused {
+export function deadlineIsNoLease(lease: LeaseId): Refused {
   const message =
-    `lease ${lease} is the time to live of one key, so it cannot be shared or kept alive; ` +
-    'write the key with a new time to live, or grant a lease.';
+    `${lease} is the deadline of a key, so it cannot be kept alive or revoked like a lease; ` +
+    'give the key a new time to live, or delete it.';
   return refused('invalid', message);
+}
+
+/** The key may have expired since the client read it. The code is the one that etcd gives in that case. */
+export function otherDeadline(lease: LeaseId): Refused {
+  const message =
+    `${lease} is not a lease, but a deadline that this key does not have; ` +
+    'write the key with a time to live, or grant a lease.';
+  return refused('lease-not-found', message);
 }
 
 /** Refuses a put with `ignoreValue` or `ignoreLease` whose key does not exist. */
@@ -75,7 +83,7 @@ export const describeManyLeases = (leases: number): string =>
   `${leases} leases take much of it, and stay when their keys are deleted: revoke them (\`relevo lease list\`), and let the program revoke or reuse its leases`;
 
 export function heapQuotaExceeded(bytesMax: number): Refused {
-  const message = `leases, keys with a time to live, users and roles have reached their share of ${bytesMax} bytes of memory; remove some, or let several keys share a lease.`;
+  const message = `leases, users and roles have reached their share of ${bytesMax} bytes of memory; remove some, or let several keys share a lease.`;
   return refused('no-space', message);
 }
 

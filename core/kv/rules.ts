@@ -15,6 +15,8 @@ export interface StateRules {
   expiresOnlyIdleSessions(lastActivity: number, activitySeenByLeader: number): boolean;
   /** A lease does not expire if it has ended and was granted again since the leader proposed the expiry. */
   expiresOnlySameGrant(granted: number, grantSeenByLeader: number): boolean;
+  /** A key expires by the time in a log entry, and not by the clock of the node that applies the entry. */
+  isDue(deadlineMs: number, entryTimeMs: number): boolean;
   /** The record of a removed member is deleted, so that the node may return with another data directory. */
   forgetsRemovedMembers(): boolean;
   /** A restored state includes the sessions of the snapshot (dissertation, 6.3). */
@@ -38,6 +40,7 @@ export const productionRules = Object.freeze<StateRules>({
   expiresOnlyIdleSessions: (lastActivity, activitySeenByLeader) =>
     lastActivity <= activitySeenByLeader,
   expiresOnlySameGrant: (granted, grantSeenByLeader) => granted === grantSeenByLeader,
+  isDue: (deadlineMs, entryTimeMs) => deadlineMs <= entryTimeMs,
   forgetsRemovedMembers: () => true,
   restoresSessions: () => true,
   appliedBySnapshot: (index) => index,

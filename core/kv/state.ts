@@ -71,10 +71,9 @@ export function checkQuota(state: State, copiedBytes = 0): Refused | null {
     : noSpace(state.quota, countFillingLeases(state));
 }
 
-/** Returns the number of leases that clients have granted, if they take a quarter of the quota or more. Otherwise it returns 0. */
+/** Returns the number of leases, if they take a quarter of the quota or more. Otherwise it returns 0. */
 export function countFillingLeases({ leases, quota }: State): number {
-  const count = leases.size - leases.ownCount;
-  return count * MEMORY_OF_LEASE >= quota / 4 ? count : 0;
+  return leases.size * MEMORY_OF_LEASE >= quota / 4 ? leases.size : 0;
 }
 
 /**

@@ -9,7 +9,7 @@
 import type { Auth } from './auth/auth.js';
 import { SnapshotCursor } from './snapshot/snapshot-cursor.js';
 import type { SnapshotRestorer } from './snapshot/snapshot-restorer.js';
-import type { Applied, Command, Write } from './commands/command.js';
+import type { Applied, Command, ExpireKeys, Write } from './commands/command.js';
 import { CommandMalformed, decodeCommand } from './commands/command-text.js';
 import { checkSteps } from './execution.js';
 import type { Epochs } from './epoch.js';
@@ -43,6 +43,7 @@ import {
 } from './sessions/deduplication.js';
 import { History } from './history.js';
 import { applyBookkeeping, expireLease } from './commands/bookkeeping.js';
+import { countDueBatches, expireKeys } from './commands/expire-keys.js';
 import { executeRead, countComparedKeys, countVisitedKeys } from './reads.js';
 import type { NodeContext } from './operations/definition.js';
 import { LeaseTable, type LeasePosition } from './lease-table.js';
@@ -237,10 +238,6 @@ export class Store {
     this.isDuplicate =
       command.kind === 'write' && findStoredAnswer(this.#state, command) !== undefined;
     // Single puts and bookkeeping (sessions, members, logins) are short, so they need no slices.
-    if (command.kind !== 'write' && command.kind !== 'expire-lease') {
-      this.#appliedIndex = index;
-      return applyBookkeeping(this.#state, command, index);
-    }
     if (command.kind === 'write' && command.operation.kind === 'put') {
       this.#appliedIndex = index;
       const { revision } = this.#state.keyspace;
@@ -248,10 +245,14 @@ export class Store {
       this.#stampIfChanged(revision, command);
       return applied;
     }
-    const steps =
-      command.kind === 'write'
-        ? applyWrite(this.#state, command, index)
-        : expireLease(this.#state, command);
+    let steps: Steps<Applied>;
+    if (command.kind === 'write') steps = applyWrite(this.#state, command, index);
+    else if (command.kind === 'expire-lease') steps = expireLease(this.#state, command);
+    else if (command.kind === 'expire-keys') steps = expireKeys(this.#state, command);
+    else {
+      this.#appliedIndex = index;
+      return applyBookkeeping(this.#state, command, index);
+    }
     this.#entryInProgress = { command, index, units: this.#state.rules.sliceOf(units), steps };
     return this.continueApply();
   }
@@ -409,9 +410,9 @@ export class Store {
     return this.#state.leases.size;
   }
 
-  /** The number of keys with a time to live. */
-  get ownLeaseCount(): number {
-    return this.#state.leases.ownCount;
+  /** Returns how often the command must be applied to delete all due keys, but at most `batchesMax`. */
+  countDueBatches(command: ExpireKeys, batchesMax: number): number {
+    return countDueBatches(this.#state, command, batchesMax);
   }
 
   /** See `countFillingLeases`. */
@@ -419,19 +420,15 @@ export class Store {
     return countFillingLeases(this.#state);
   }
 
-  get leaseClockMs(): number {
-    return this.#state.leases.clockMs;
-  }
-
   leaseOf(lease: LeaseId): LeaseView | undefined {
     const found = this.#state.leases.get(lease);
-    return found && this.#state.leases.describe(found);
+    return found && copyLease(found);
   }
 
   /** Returns up to `max` leases after the given position, in the order in which they were granted. */
   leases(after?: LeasePosition, max = Infinity): LeaseView[] {
     const { leases, keyspace } = this.#state;
-    return leases.listAfter(after, max, keyspace.counter).map((lease) => leases.describe(lease));
+    return leases.listAfter(after, max, keyspace.counter).map(copyLease);
   }
 
   memberOf(node: number): Member | undefined {
@@ -451,10 +448,18 @@ export class Store {
     return this.history.pin(new SnapshotCursor(this.#state, this.history.unpin));
   }
 
-  /** Starts to read the present state as etcd's database, in slices. Close the cursor when you stop early. */
-  beginDatabase(): DatabaseCursor | Refused {
+  /**
+   * Starts to read the present state as etcd's database, in slices. Close the cursor when you stop early. The times to
+   * live of keys count from `wallClockMs`.
+   */
+  beginDatabase(wallClockMs = 0): DatabaseCursor | Refused {
     const { history } = this;
-    const cursor = DatabaseCursor.open(this.#state, history.downloads.length, history.unpin);
+    const cursor = DatabaseCursor.open(
+      this.#state,
+      wallClockMs,
+      history.downloads.length,
+      history.unpin,
+    );
     return cursor instanceof DatabaseCursor ? history.pin(cursor) : cursor;
   }
 
@@ -477,3 +482,5 @@ const copySession = ({ session, opened, lastActivity, owner }: SessionView): Ses
   opened,
   lastActivity,
 });
+
+const copyLease = ({ lease, ttl, granted }: LeaseView): LeaseView => ({ lease, ttl, granted });

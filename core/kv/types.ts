@@ -166,8 +166,6 @@ export interface LeaseView {
   readonly ttl: number;
   /** The log index of the grant, or 1 for a lease from a backup. This index distinguishes two grants of the same id. */
   readonly granted: number;
-  /** How much of the time to live has certainly passed, in ms. Only a key's own lease has it, from the first `lease-clock` after its grant. */
-  readonly passedMs?: number;
 }
 
 /** A result omits its pairs if they are too large, or if the result answers a retry (`sessions/outline.ts`). */

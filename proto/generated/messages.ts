@@ -1539,10 +1539,19 @@ export interface ModifyRequest<Bytes = string> {
   ttl: number;
   lease: Int64;
   compare: Compare<Bytes>[];
+  ttlMs: number;
 }
 export const ModifyRequest: MessageType<ModifyRequest, ModifyRequest<Uint8Array>> = messageType(
   'relevo.v1.ModifyRequest',
-  (noBytes) => ({ key: noBytes, value: undefined, add: undefined, ttl: 0, lease: 0, compare: [] }),
+  (noBytes) => ({
+    key: noBytes,
+    value: undefined,
+    add: undefined,
+    ttl: 0,
+    lease: 0,
+    compare: [],
+    ttlMs: 0,
+  }),
   [
     [1, 'key', 'bytes'],
     [2, 'value', 'bytes', { oneof: 'change' }],
@@ -1550,6 +1559,7 @@ export const ModifyRequest: MessageType<ModifyRequest, ModifyRequest<Uint8Array>
     [4, 'ttl', 'int64'],
     [5, 'lease', 'id'],
     [6, 'compare', 'message', { isRepeated: true, type: () => Compare }],
+    [7, 'ttl_ms', 'int64'],
   ],
 );
 

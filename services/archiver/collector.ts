@@ -2,14 +2,13 @@
  * Turns the cluster's changes into the lines of the next file. Each revision begins with a *stamp*: a line with its number and
  * its time. `take` makes no call, so it also works when all nodes are lost.
  */
-import { isOwnLease } from '#core/api/reserved.js';
+import { isGrantedLease } from '#core/api/reserved.js';
 import {
   Auth,
   encodeOldVersion,
   encodeStamp,
   isTombstone,
   keyLine,
-  NO_LEASE,
   tableLines,
   type ByteString,
   type LeaseId,
@@ -201,8 +200,7 @@ export class Collector {
     }
     const line = isTombstone(change) ? encodeOldVersion(change, /* sub */ 0) : keyLine(change);
     if (!isTombstone(change)) last.lastPut = change;
-    // The id of a key's own lease tells its time, which saves a call for each such key.
-    if (lease !== NO_LEASE && !isOwnLease(lease)) last.leases.add(lease);
+    if (isGrantedLease(lease)) last.leases.add(lease);
     last.lines.push(line);
     this.#bytes += line.length;
   }

@@ -1,11 +1,10 @@
 /** Writes the files of one series, and knows what a listing must show of them. */
-import { isOwnLease, ttlOfOwnLease } from '#core/api/reserved.js';
+import { isGrantedLease } from '#core/api/reserved.js';
 import { concatenate } from '#core/collections/concatenate.js';
 import {
   backupHead,
   formatTime,
   keyLine,
-  NO_LEASE,
   tableLines,
   type LeaseId,
   type Pair,
@@ -18,11 +17,7 @@ import { CallFailed, cluster, store, type Hash, type Host, type Steps } from './
 import { DELAY_MS_MAX, probe } from './timekeeper.js';
 
 /** The time to live of a lease that ended before the archiver could ask for it. */
-const UNKNOWN_TTL_SECONDS = 60;
-
-/** Returns the seconds of a lease that the archive does not list. */
-export const ttlOfUnlisted = (lease: LeaseId): number =>
-  isOwnLease(lease) ? ttlOfOwnLease(lease) : UNKNOWN_TTL_SECONDS;
+export const UNKNOWN_TTL_SECONDS = 60;
 
 /** The archive has a file that this archiver has not written. */
 export class Conflict extends Error {
@@ -176,7 +171,7 @@ class BaseCopy {
 
   add(pair: Pair): void {
     this.#write(this.#encoder.add(keyLine(pair)));
-    if (pair.lease !== NO_LEASE) this.leases.set(pair.lease, ttlOfUnlisted(pair.lease));
+    if (isGrantedLease(pair.lease)) this.leases.set(pair.lease, UNKNOWN_TTL_SECONDS);
     this.sample = newerSample(this.sample, pair, this.position.revision);
     this.keys += 1;
   }

@@ -7,10 +7,11 @@ const CONFIG: LeaderConfig = {
 };
 
 /** A state with one idle session. */
-function viewOf(appliedIndex: number, lastIndex: number): LeaderView {
+function viewOf(appliedIndex: number, lastIndex: number, dueBatches = 0): LeaderView {
   const session = { session: 5, opened: 5, lastActivity: 1 };
   return {
     lastIndex,
+    wallClockMs: 0,
     growth: {
       appliedIndex,
       markerIndex: 0,
@@ -33,9 +34,8 @@ function viewOf(appliedIndex: number, lastIndex: number): LeaderView {
     expiring: {
       auth: { logins: { listAfter: () => [], findByIndex: () => undefined } },
       leases: () => [],
-      leaseCount: 0,
-      ownLeaseCount: 0,
-      leaseClockMs: 0,
+      appliedIndex,
+      countDueBatches: () => dueBatches,
       leaseOf: () => undefined,
       sessions: (after) => (after < session.session ? [session] : []),
       sessionOf: () => session,
@@ -70,4 +70,15 @@ test('nothing expires while keep-alives wait for entries to be applied', () => {
   duties.holdExpiries(20);
   expect(duties.check(viewOf(19, 20), 10_000).commands).toEqual([]);
   expect(duties.check(viewOf(20, 20), 10_050).commands).toMatchObject([{ kind: 'expire-session' }]);
+});
+
+test('due keys and other expiries do not wait for each other', () => {
+  const duties = new LeaderDuties(CONFIG, 0);
+  const propose = (view: LeaderView, now: number) =>
+    duties.check(view, now).commands.map(({ kind }) => kind);
+  expect(propose(viewOf(10, 10, 2), 50)).toEqual(['expire-keys', 'expire-keys']);
+  // The two batches are not applied yet.
+  expect(propose(viewOf(10, 12, 2), 2_000)).toEqual(['expire-session']);
+  // Now they are, but the end of the session is not.
+  expect(propose(viewOf(12, 13, 1), 2_050)).toEqual(['expire-keys']);
 });

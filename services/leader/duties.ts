@@ -1,5 +1,5 @@
 /**
- * The periodic duties of a leader: it expires idle sessions, leases and logins, compacts the history, and starts
+ * The periodic duties of a leader: it expires keys, sessions, leases and logins, compacts the history, and starts
  * snapshots. The replicated state has no clock, because all nodes must compute the same state. So the leader watches
  * the time, and turns its decisions into log entries. `Leadership` creates one instance for each Raft term.
  */
@@ -18,16 +18,13 @@ import {
   leaseExpiry,
   loginExpiry,
   sessionExpiry,
-  unspentMs,
   type LeaseTable,
   type Logins,
   type SessionTable,
 } from './expiry.js';
-import { LeaseClock, type LoggedClock } from './lease-clock.js';
+import { KeyExpiry, type DueKeys } from './key-expiry.js';
 
 const LOGIN_TIMEOUT_MS = 5 * 60_000;
-/** A failover adds up to two of these to a time to live. With the delays of the checks, that stays below two minutes. */
-const LEASE_CLOCK_INTERVAL_MS = 55_000;
 const REPORTS_PER_LOGIN_TIMEOUT = 10;
 
 export interface LeaderConfig {
@@ -36,8 +33,6 @@ export interface LeaderConfig {
   readonly sessionTimeoutMs: number;
   /** A login ends when it was not used for this time. Default: five minutes, as in etcd. */
   readonly loginTimeoutMs?: number;
-  /** How often the leader logs the lease clock. The simulator shortens it. */
-  readonly leaseClockIntervalMs?: number;
 }
 
 /**
@@ -57,11 +52,10 @@ export interface LeaderView {
     /** The user in whose name the compaction runs, or undefined if authentication is disabled. */
     readonly user?: string | undefined;
   };
-  /** The part of the replicated state that has the sessions, leases and logins. */
-  readonly expiring: SessionTable &
-    LeaseTable &
-    Logins &
-    LoggedClock & { readonly leaseCount: number };
+  /** The part of the replicated state that has the sessions, leases, logins and deadlines. */
+  readonly expiring: SessionTable & LeaseTable & Logins & DueKeys;
+  /** In ms since 1970. Only the deadlines of keys depend on it. */
+  readonly wallClockMs: number;
 }
 
 export interface LeaderDecision {
@@ -82,7 +76,7 @@ export class LeaderDuties {
   readonly leases: Expiry<LeaseTable, LeaseView>;
   readonly logins: Expiry<Logins, Login>;
   #nextCheckAt: number;
-  readonly #leaseClock: LeaseClock;
+  readonly #keys = new KeyExpiry();
   readonly #snapshots: SnapshotSchedule;
   readonly #compactions: CompactionSchedule;
   /** Whether the last check returned expiries: commands that end a session, a lease or a login. */
@@ -101,7 +95,6 @@ export class LeaderDuties {
     this.sessions = new Expiry(sessionExpiry(config.sessionTimeoutMs));
     this.leases = new Expiry(leaseExpiry(leaseLifetimeMs));
     this.logins = new Expiry(loginExpiry(deriveLoginTimes(config).lifetimeMs));
-    this.#leaseClock = new LeaseClock(config.leaseClockIntervalMs ?? LEASE_CLOCK_INTERVAL_MS, now);
     this.#snapshots = new SnapshotSchedule(config.snapshot, now);
     this.#nextCheckAt = now + CHECK_EVERY_MS;
   }
@@ -126,7 +119,7 @@ export class LeaderDuties {
       leftMs(view) {
         // Until the next check, the timer may be that of an earlier lease with this id.
         const hasTimer = leases.itemOf(view.lease)?.granted === view.granted;
-        return (hasTimer ? leases.leftMs(view.lease, now) : null) ?? unspentMs(view);
+        return (hasTimer ? leases.leftMs(view.lease, now) : null) ?? view.ttl * 1_000;
       },
     };
   }
@@ -149,7 +142,11 @@ export class LeaderDuties {
   /** Returns what to propose now. Call it at `deadline`. */
   check(view: LeaderView, now: number): LeaderDecision {
     this.#nextCheckAt = now + CHECK_EVERY_MS;
-    const commands = [...this.#collectExpiries(view, now), ...this.#planCompaction(view, now)];
+    const commands = [
+      ...this.#collectExpiries(view, now),
+      ...this.#keys.poll(view.expiring, view.lastIndex, view.wallClockMs),
+      ...this.#planCompaction(view, now),
+    ];
     const revisions = view.history.revision - view.history.compactedRevision;
     const marker = this.#snapshots.poll(view.growth, now, revisions);
     if (marker) this.#snapshots.onProposed(view.growth);
@@ -182,7 +179,7 @@ export class LeaderDuties {
   }
 
   /**
-   * Returns the commands that end idle sessions, leases and logins, and the lease clock. Returns no commands until the previous expiries are
+   * Returns the commands that end idle sessions, leases and logins. Returns no commands until the previous expiries are
    * applied. Otherwise a slow cluster would get the same commands again and again, and become even slower.
    */
   #collectExpiries(view: LeaderView, now: number): Command[] {
@@ -197,9 +194,7 @@ export class LeaderDuties {
       ...this.logins.poll(expiring, now),
     ];
     this.#hasProposedExpiries = commands.length > 0;
-    // Any write of a key may have ended the key's own lease.
-    this.leases.sweep(expiring, expiring.leaseCount);
-    return [...commands, ...this.#leaseClock.poll(expiring, now)];
+    return commands;
   }
 
   #planCompaction({ history }: LeaderView, now: number): Command[] {

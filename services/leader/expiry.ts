@@ -3,8 +3,7 @@
  * periodically (a "check"), and proposes the commands that end them. One class serves all three kinds.
  *
  * The deadlines are on the leader's monotonic clock, in ms, and are not replicated. So a new leader gives each item its
- * full lifetime again: after a failover an item may expire late, but never early. Only the time to live of a key continues
- * (`lease-clock.ts`). A renewal only changes a number, and
+ * full lifetime again: after a failover an item may expire late, but never early. A renewal only changes a number, and
  * each check does a limited amount of work, however many items there are.
  */
 import type {
@@ -53,16 +52,12 @@ export interface LeaseTable {
   leaseOf(lease: LeaseId): LeaseView | undefined;
 }
 
-/** The part of the time to live that may not have passed yet. */
-export const unspentMs = ({ ttl, passedMs = 0 }: LeaseView): number =>
-  Math.max(0, ttl * 1_000 - passedMs);
-
 /** A lease id can be reused, so `granted`, the log index of the grant, identifies the lease. `ttl` is in seconds. */
 export const leaseExpiry = (
   lifetimeMs: (ttlMs: number, granted: number) => number,
 ): ExpiryKind<LeaseTable, LeaseView> => ({
   idOf: ({ lease }) => lease,
-  lifetimeMs: (lease) => lifetimeMs(unspentMs(lease), lease.granted),
+  lifetimeMs: ({ ttl, granted }) => lifetimeMs(ttl * 1_000, granted),
   listAfter: (table, last, max) => table.leases(last ?? undefined, max),
   endCommand: (table, { lease, granted }) => {
     const isSameGrant = table.leaseOf(lease)?.granted === granted;
@@ -94,8 +89,6 @@ interface Timer<Item> {
 const NEW_TIMERS_MAX = 1_000;
 /** One check examines at most this many due timers. */
 export const EXPIRIES_MAX = 200;
-/** One sweep looks at this many timers. */
-const SWEPT_TIMERS_MAX = 500;
 /** An expiry is retried after a tenth of the lifetime, within these limits. */
 const RETRY_MS_MIN = 1;
 const RETRY_MS_MAX = 5_000;
@@ -109,8 +102,8 @@ export class Expiry<State, Item> {
   #newestItem: Item | null = null;
   /** The items whose end the last check has proposed, until the proposals are accepted or refused. */
   #proposedTimers: Timer<Item>[] = [];
-  /** Where the next sweep continues. */
-  #unswept: Iterator<HeapEntry<Timer<Item>>, undefined> | null = null;
+  /** The items whose end is in the log. The next check removes their timers. */
+  #endingTimers: Timer<Item>[] = [];
 
   constructor(kind: ExpiryKind<State, Item>) {
     this.#kind = kind;
@@ -124,19 +117,6 @@ export class Expiry<State, Item> {
   /** Returns the item for which the timer with this id was started. */
   itemOf(id: Id): Item | undefined {
     return this.#timers.get(id)?.item.item;
-  }
-
-  /** Removes some timers whose items have ended before their time. `count` is the number of items that exist. */
-  sweep(state: State, count: number): void {
-    for (let swept = 0; swept < SWEPT_TIMERS_MAX && this.size > count; swept++) {
-      this.#unswept ??= this.#timers.values();
-      const timer = this.#unswept.next().value?.item;
-      if (timer === undefined) this.#unswept = null;
-      else if (this.#kind.endCommand(state, timer.item) === null)
-        this.remove(this.#kind.idOf(timer.item));
-    }
-    // An iterator that rests would keep the old tables of its map in memory.
-    if (this.size <= count) this.#unswept = null;
   }
 
   renew(id: Id, lifetimeMs: number, now: number): void {
@@ -164,6 +144,7 @@ export class Expiry<State, Item> {
 
   /** Call it when Raft has appended the commands of the last check. */
   onProposalsAccepted(): void {
+    this.#endingTimers.push(...this.#proposedTimers);
     this.#proposedTimers = [];
   }
 
@@ -178,6 +159,8 @@ export class Expiry<State, Item> {
    * command is repeated until the item is gone.
    */
   poll(state: State, now: number): Command[] {
+    for (const { item } of this.#endingTimers.splice(0))
+      if (this.#kind.endCommand(state, item) === null) this.remove(this.#kind.idOf(item));
     for (const item of this.#kind.listAfter(state, this.#newestItem, NEW_TIMERS_MAX)) {
       const expiresAt = now + this.#kind.lifetimeMs(item);
       // An earlier lease with the same id may still have a timer.

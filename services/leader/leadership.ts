@@ -76,7 +76,7 @@ export class Leadership {
     this.#duties = new LeaderDuties(config.leader, now, (ttlMs, grantIndex) =>
       leaseLifetimeMs(ttlMs, grantIndex <= lastIndex),
     );
-    // The timers must start from the newest lease clock, which may be in the entries that are not applied yet.
+    // No keep-alive succeeds until the entries of earlier leaders are applied.
     this.#duties.holdExpiries(lastIndex);
     records.proposeAgain();
     // A simulated node may have no random generator (`secret`). Such a node then needs an epoch only if its data was
@@ -110,13 +110,13 @@ export class Leadership {
     const isReplicatingRestore = applier.store.epochs.source !== undefined;
     const isApplyingPaused = applier.entriesAllowed === 0;
     if (isApplyingPaused || isReplicatingRestore) this.#duties.holdExpiries(raft.lastIndex);
-    const { commands, marker } = this.#duties.check(this.#createView(), now);
+    const timeMs = clampTime(ports.wallClockMs?.());
+    const { commands, marker } = this.#duties.check(this.#createView(timeMs), now);
     if (commands.length === 0 && raft.idleHeartbeatAt !== null)
       this.#duties.alignWithHeartbeat(raft.idleHeartbeatAt, now);
     catchUp.poll(now);
     const bytesPerSecond = 1_000 * catchUp.writeRateMax;
     writes.throttle.setRate('follower', bytesPerSecond);
-    const timeMs = clampTime(ports.wallClockMs?.());
     for (const command of [...memberCommands, ...commands]) {
       writes.proposals.addOwnCommand(
         command.kind === 'expire-lease' ? { ...command, timeMs } : command,
@@ -180,7 +180,7 @@ export class Leadership {
     this.#latencySample = null;
   }
 
-  #createView(): LeaderView {
+  #createView(wallClockMs = 0): LeaderView {
     const { raft, applier } = this.#dependencies;
     const { store } = applier;
     const { revision, compactedRevision, memory, quota } = store;
@@ -199,6 +199,7 @@ export class Leadership {
         user: store.auth.enabled ? ROOT : undefined,
       },
       expiring: store,
+      wallClockMs,
     };
   }
 }

@@ -133,3 +133,13 @@ test('a revoke frees the timer, but its retry leaves that of a new lease with th
   });
   expect(timers).toEqual([60_000, null, 60_000, 60_000]);
 });
+
+test('a lease that has expired leaves no timer behind', () => {
+  const { store, leases } = leaderWithLease();
+  leases.poll(store, 0);
+  for (const command of leases.poll(store, 10_000))
+    store.apply(store.appliedIndex + 1, encodeCommand(command));
+  leases.onProposalsAccepted();
+  leases.poll(store, 10_050);
+  expect([store.leaseCount, leases.size]).toEqual([0, 0]);
+});

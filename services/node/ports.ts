@@ -154,7 +154,7 @@ export interface Ports {
   secret?(): number;
   /** Without this port, nobody can set a password or log in. */
   readonly passwords?: Passwords;
-  /** Returns the milliseconds since 1970, for the times of writes, and the first revision of a restored cluster. */
+  /** Returns the milliseconds since 1970, for times of writes, deadlines of keys, and the revision after a restore. */
   wallClockMs?(): number;
   /** Returns the free bytes on the data disk, beyond its reserve. Without this port, the disk counts as unlimited. */
   spareDiskBytes?(): number;

@@ -18,7 +18,7 @@ export const PASSWORD = 'fixture';
 
 /** Returns only the keys and values of an export. */
 export const withoutComments = (text: string): string =>
-  text.replace(/^# with a lease: |^#.*\n/gm, '');
+  text.replace(/^# (with a lease|until \S+): |^#.*\n/gm, '');
 
 export function applyEntry(
   store: Store,

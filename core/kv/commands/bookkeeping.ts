@@ -3,7 +3,7 @@
  * logins, expired leases, members, epochs (periods of one leader) and the version of the data format. `Store` calls
  * these functions for committed entries.
  */
-import type { Command, Write, Applied } from './command.js';
+import type { Command, ExpireKeys, Write, Applied } from './command.js';
 import { type State, countFillingLeases, getMemoryUsage } from '../state.js';
 import { noSpace, storeIdChanged } from '../refusal.js';
 import { deriveId, revisionAfterRestore, withEpoch } from '../epoch.js';
@@ -18,7 +18,7 @@ const DONE = { kind: 'done' } as const;
 /** Applies the command of the log entry `index`. These commands are short, so they never pause. */
 export function applyBookkeeping(
   state: State,
-  command: Exclude<Command, Write | LeaseExpiry>,
+  command: Exclude<Command, Write | LeaseExpiry | ExpireKeys>,
   index: number,
 ): Applied {
   const { keyspace, sessions, auth, epochs, rules } = state;
@@ -44,9 +44,6 @@ export function applyBookkeeping(
       }
       return DONE;
     }
-    case 'lease-clock':
-      state.leases.advanceClock(command.ms);
-      return DONE;
     case 'login':
       return auth.logIn(command, index) ?? { kind: 'logged-in', revision: keyspace.revision };
     case 'expire-login':

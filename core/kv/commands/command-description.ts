@@ -4,6 +4,7 @@
  */
 import type { Command } from './command.js';
 import { writeDefinition } from '../operations/index.js';
+import { formatTime } from '../text/time.js';
 
 /** Returns one line. Keys and values are escaped as in keys.txt. The caller must escape names before it prints them. */
 export function describeCommand(command: Command): string {
@@ -21,8 +22,8 @@ export function describeCommand(command: Command): string {
       return 'expire an idle session';
     case 'expire-lease':
       return `expire lease ${command.lease}`;
-    case 'lease-clock':
-      return `the clock of expiring keys shows ${Math.floor(command.ms / 1_000)} s`;
+    case 'expire-keys':
+      return `expire keys that are due at ${formatTime(command.timeMs)}`;
     case 'login':
       return `log in ${command.user}`;
     case 'expire-login':

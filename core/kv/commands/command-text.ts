@@ -51,7 +51,11 @@ export const BOOKKEEPING_CODECS = {
     granted: requiredCount('granted'),
     timeMs: TIME,
   }),
-  'lease-clock': defineCodec('lease-clock', { ms: requiredCount('ms') }),
+  'expire-keys': defineCodec('expire-keys', {
+    timeMs: timeField('time'),
+    keysMax: positive('max-keys'),
+    bytesMax: positive('max-bytes'),
+  }),
   login: defineCodec('login', {
     user: requiredString('user'),
     digest: requiredString('digest'),

@@ -36,8 +36,13 @@ export type Command =
       readonly granted: number;
       readonly timeMs?: number | undefined;
     }
-  /** The time that leaders have seen pass, for the keys with a time to live (`../lease-table.ts`). */
-  | { readonly kind: 'lease-clock'; readonly ms: number }
+  /** Deletes the keys whose deadline is not after `timeMs`, up to these limits (`expire-keys.ts`). */
+  | {
+      readonly kind: 'expire-keys';
+      readonly timeMs: number;
+      readonly keysMax: number;
+      readonly bytesMax: number;
+    }
   | LogIn
   /** Ends the login that began with the entry whose index is `login`. */
   | { readonly kind: 'expire-login'; readonly login: number }
@@ -66,3 +71,4 @@ export type Applied =
   | { readonly kind: 'done' };
 
 export type Write = Extract<Command, { kind: 'write' }>;
+export type ExpireKeys = Extract<Command, { kind: 'expire-keys' }>;

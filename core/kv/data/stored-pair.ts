@@ -9,7 +9,14 @@ import { copies, decodeViews, encode } from '../../protobuf/index.js';
 import type { ByteString, LeaseId, Pair } from '../types.js';
 
 /** The protobuf tags of the fields of KeyValue. */
-const Tag = { key: 0x0a, create: 0x10, mod: 0x18, version: 0x20, value: 0x2a } as const;
+const Tag = {
+  key: 0x0a,
+  create: 0x10,
+  mod: 0x18,
+  version: 0x20,
+  value: 0x2a,
+  lease: 0x30,
+} as const;
 
 /** The approximate size of the revisions, the version and the lease of a pair, in bytes. */
 export const PAIR_METADATA_BYTES = 40;
@@ -56,10 +63,13 @@ export class StoredPair implements Pair {
   }
 
   get lease(): LeaseId {
-    const leaseStart = this.#offset + this.valueLength;
     // The lease is the last field. It is absent for a key without a lease, whose lease id is 0.
-    return leaseStart === this.#end
-      ? 0
+    const leaseStart = this.#offset + this.valueLength;
+    let lease = 0;
+    for (let at = this.#end - 1; at > leaseStart; at--)
+      lease = lease * 0x80 + ((this.#bytes[at] as number) & 0x7f);
+    return isSmallId(lease)
+      ? lease
       : decodeViews(KeyValue, this.#bytes.subarray(leaseStart, this.#end)).lease;
   }
 
@@ -142,7 +152,9 @@ export function encodedBytesOf({
 }: Pair): number {
   const lengths = fieldBytes(key.length) + key.length + fieldBytes(value.length) + value.length;
   const numbers = fieldBytes(createRevision) + fieldBytes(modRevision) + fieldBytes(version);
-  return lengths + numbers + (lease === 0 ? 0 : encode(KeyValue, { lease }).length);
+  return (
+    lengths + numbers + (isSmallId(lease) ? fieldBytes(lease) : encode(KeyValue, { lease }).length)
+  );
 }
 
 /** Writes the same bytes as `encode(KeyValue, pair)`, without a temporary buffer. The key must not be empty. */
@@ -155,7 +167,13 @@ export function writePair(bytes: Uint8Array, start: number, pair: Pair): void {
   at = writeField(bytes, at, Tag.version, pair.version);
   at = writeField(bytes, at, Tag.value, value.length);
   if (value !== '') copies.write(bytes, at, value);
-  if (lease !== 0) bytes.set(encode(KeyValue, { lease }), at + value.length);
+  if (isSmallId(lease)) writeField(bytes, at + value.length, Tag.lease, lease);
+  else bytes.set(encode(KeyValue, { lease }), at + value.length);
+}
+
+/** Deadlines and the ids that the store assigns are such numbers. Other ids need the general codec. */
+function isSmallId(lease: LeaseId): lease is number {
+  return Number.isSafeInteger(lease) && lease >= 0;
 }
 
 /** Returns the size of a tag and a varint. Protobuf omits a field whose value is 0. */

@@ -1,6 +1,9 @@
 /**
  * Writes the state as etcd's database file (`schema.ts`), for `etcdctl snapshot save`. The node sends the file in parts
  * while writes continue, and never has the whole file in memory.
+ *
+ * etcd has no deadlines. So the file has a lease for each deadline, with the remaining time, and with the id that the
+ * keys have already.
  */
 import { KeyValue, StoredLease, StoredRole, StoredUser } from '#proto/generated/messages.js';
 import {
@@ -11,6 +14,7 @@ import {
   type NewBucket,
   type NewEntry,
 } from '../../bbolt/index.js';
+import { deadlineOf, isDeadline, secondsUntil } from '../../api/reserved.js';
 import { encode } from '../../protobuf/index.js';
 import type { AuthTables } from '../auth/auth.js';
 import { fromText, toBytes } from '../text/conversions.js';
@@ -22,7 +26,14 @@ import { READER_CLOSED, refused } from '../refusal.js';
 import type { Handle } from '../data/slabs.js';
 import { StoredPair } from '../data/stored-pair.js';
 import type { State } from '../state.js';
-import type { ByteString, LeaseView, Pair, Refused } from '../types.js';
+import {
+  NO_LEASE,
+  type ByteString,
+  type LeaseId,
+  type LeaseView,
+  type Pair,
+  type Refused,
+} from '../types.js';
 import { unitsOf, type Steps } from '../work.js';
 import { mergeRuns } from './merge.js';
 import * as schema from './schema.js';
@@ -49,7 +60,10 @@ interface CapturedState {
   readonly compacted: number;
   readonly leases: Iterator<LeaseView, undefined>;
   readonly auth: AuthTables;
+  readonly wallClockMs: number;
 }
+
+type Lease = Pick<LeaseView, 'lease' | 'ttl'>;
 
 export interface DatabasePart {
   readonly kind: 'database-part';
@@ -61,7 +75,7 @@ export interface DatabasePart {
 }
 
 /**
- * One download. The cursor needs 8 bytes per key, and pins the history while it is open. The cursor closes itself at
+ * One download. The cursor needs 8 bytes per key and per deadline, and pins the history while it is open. The cursor closes itself at
  * the end.
  */
 export class DatabaseCursor {
@@ -77,23 +91,28 @@ export class DatabaseCursor {
 
   static open(
     state: State,
+    wallClockMs: number,
     running: number,
     onClose: (cursor: DatabaseCursor) => void,
   ): DatabaseCursor | Refused {
     const keys = state.keyspace.size + state.leases.size;
     if (running < DOWNLOADS_GUARANTEED || (running + 1) * keys <= INDEXED_KEYS_MAX)
-      return new DatabaseCursor(state, onClose);
+      return new DatabaseCursor(state, wallClockMs, onClose);
     return refused(
       'snapshot-memory',
       `this node sends ${running} snapshots already; wait until one is complete.`,
     );
   }
 
-  private constructor(state: State, onClose: (cursor: DatabaseCursor) => void) {
+  private constructor(
+    state: State,
+    wallClockMs: number,
+    onClose: (cursor: DatabaseCursor) => void,
+  ) {
     const { keyspace, leases, auth } = state;
     const { revision, compacted } = keyspace;
     this.#keyspace = keyspace;
-    this.#captured = { revision, compacted, leases: leases.view(), auth: auth.tables };
+    this.#captured = { revision, compacted, leases: leases.view(), auth: auth.tables, wallClockMs };
     this.#onClose = onClose;
     this.#steps = this.#writeFile();
   }
@@ -148,15 +167,16 @@ export class DatabaseCursor {
 
   /** Yields the bytes of the file. Yields undefined where the caller may pause although no bytes were produced. */
   *#writeFile(): Generator<Uint8Array | undefined, void> {
-    const { compacted, auth } = this.#captured;
-    const keyRuns = yield* this.#sortKeyRuns();
+    const { compacted, auth, wallClockMs } = this.#captured;
+    const { keyRuns, deadlineRuns } = yield* this.#sortKeyRuns();
     const leaseRuns = yield* this.#sortLeaseRuns();
     const contents: Partial<Record<schema.BucketName, () => Iterable<NewEntry>>> = {
       auth: () => authEntries(auth),
       authRoles: () => roleEntries(auth),
       authUsers: () => userEntries(auth),
       key: () => versionEntries(this.#listVersions(keyRuns), this.#captured.revision),
-      lease: () => leaseEntries(leaseRuns),
+      lease: () =>
+        leaseEntries([...leaseRuns, ...deadlineRuns.map((run) => toLeases(run, wallClockMs))]),
       meta: () => metaEntries(compacted),
     };
     const buckets = schema.BUCKETS.map((name): NewBucket => {
@@ -178,24 +198,32 @@ export class DatabaseCursor {
     }
   }
 
-  /** Lists the keys whose version at the compacted revision is older than that revision, in runs sorted by revision. */
-  *#sortKeyRuns(): Steps<Handle[][]> {
+  /**
+   * Lists the keys whose version at the compacted revision is older than that revision, in runs sorted by revision.
+   * Also lists the deadlines of the current keys, as sorted runs of lease ids.
+   */
+  *#sortKeyRuns(): Steps<{ keyRuns: Handle[][]; deadlineRuns: Float64Array[] }> {
     const { compacted } = this.#captured;
-    const runs: Handle[][] = [];
+    const keyRuns: Handle[][] = [];
+    const deadlineRuns: Float64Array[] = [];
     for (let from: ByteString | null = ''; from !== null;) {
       const items = this.#keyspace.iterate(from, null);
       const run: { item: Handle; revision: number }[] = [];
+      const deadlines = new Set<number>();
       let item = items.next();
       for (let visited = 0; item !== null && visited < RUN_LENGTH; visited++, item = items.next()) {
         const revision = item.asOf(compacted)?.modRevision ?? Infinity;
         if (revision < compacted) run.push({ item: item.id, revision });
+        const lease = item.asOf(this.newestRevision)?.lease ?? NO_LEASE;
+        if (isDeadline(lease)) deadlines.add(Number(lease));
       }
       from = item?.key ?? null;
-      this.#keyspace.counter.total += run.length;
-      runs.push(run.sort((a, b) => a.revision - b.revision).map((each) => each.item));
+      this.#keyspace.counter.total += run.length + deadlines.size;
+      if (deadlines.size > 0) deadlineRuns.push(Float64Array.from(deadlines).sort());
+      keyRuns.push(run.sort((a, b) => a.revision - b.revision).map((each) => each.item));
       yield;
     }
-    return runs;
+    return { keyRuns, deadlineRuns };
   }
 
   *#sortLeaseRuns(): Steps<LeaseView[][]> {
@@ -250,12 +278,20 @@ function* versionEntries(versions: Iterable<Pair>, lastRevision: number): Genera
 }
 
 /** The file sorts ids as unsigned numbers, so negative ids come last. */
-function isLeaseBefore({ lease: a }: LeaseView, { lease: b }: LeaseView): boolean {
+function isLeaseBefore({ lease: a }: Lease, { lease: b }: Lease): boolean {
   return a < 0 === b < 0 ? a < b : b < 0;
 }
 
-function* leaseEntries(runs: readonly LeaseView[][]): Generator<NewEntry> {
+function* toLeases(deadlines: Float64Array, wallClockMs: number): Generator<Lease> {
+  for (const lease of deadlines) yield { lease, ttl: secondsUntil(deadlineOf(lease), wallClockMs) };
+}
+
+function* leaseEntries(runs: readonly Iterable<Lease>[]): Generator<NewEntry> {
+  let previous: LeaseId = NO_LEASE;
   for (const { lease, ttl } of mergeRuns(runs, isLeaseBefore)) {
+    // Several runs can have the same deadline.
+    if (lease === previous) continue;
+    previous = lease;
     yield entryOf(schema.encodeInteger(lease), encode(StoredLease, { ID: lease, TTL: ttl }));
   }
 }

@@ -2,7 +2,7 @@
  * Converts etcd's database file (`schema.ts`) into the snapshot lines with which a new cluster starts. `relevo restore`
  * uses this conversion.
  */
-import { isReservedLease } from '../../api/reserved.js';
+import { deadlineOf, isDeadline, isGrantedLease, isReservedLease } from '../../api/reserved.js';
 import { DatabaseDamaged, DatabaseReader, type FileBytes } from '../../bbolt/index.js';
 import type { Auth } from '../auth/auth.js';
 import { movedHead, restoredHead, tableLines } from '../snapshot/backup.js';
@@ -45,6 +45,7 @@ export class EtcdImport {
   readonly alarms: readonly string[];
   readonly counts: Readonly<ImportCounts>;
   readonly #versions: StoredVersions;
+  readonly #deadlines: number[] = [];
 
   /**
    * Reads and checks the whole database. Throws `DatabaseDamaged`. `file` must not include the final checksum, and must
@@ -94,7 +95,7 @@ export class EtcdImport {
     for (const [version, status] of this.#classifyVersions()) {
       if (status !== 'current') continue;
       const pair = toPair(version);
-      const isValid = pair.lease === NO_LEASE || this.leases.has(pair.lease);
+      const isValid = !isGrantedLease(pair.lease) || this.leases.has(pair.lease);
       yield encodeCurrentKey(isValid ? pair : { ...pair, lease: NO_LEASE }, subRevision(version));
     }
     if (keepsRevisions && counts.oldVersions > 0) {
@@ -103,6 +104,11 @@ export class EtcdImport {
       }
     }
     yield* tableLines(this);
+  }
+
+  /** Counts the keys whose deadline has passed. Only a database that comes from Relevo has deadlines. */
+  countDueKeys(wallClockMs: number): number {
+    return this.#deadlines.filter((deadlineMs) => deadlineMs <= wallClockMs).length;
   }
 
   /** Computes the statistics, and removes from `leases` the proxies' own leases that no imported key uses. */
@@ -122,8 +128,10 @@ export class EtcdImport {
       }
       counts.keys++;
       counts.memory += MEMORY_OF_KEY + bytes;
+      if (isDeadline(fields.lease)) this.#deadlines.push(deadlineOf(fields.lease));
       proxyLeases.delete(fields.lease);
-      if (leases.has(fields.lease)) counts.memory += MEMORY_OF_ATTACHMENT;
+      if (leases.has(fields.lease) || isDeadline(fields.lease))
+        counts.memory += MEMORY_OF_ATTACHMENT;
       else if (fields.lease !== NO_LEASE) counts.keysWithoutLease++;
     }
     for (const lease of proxyLeases) leases.delete(lease);

@@ -2,6 +2,7 @@
  * Reads the small buckets of etcd's database for `EtcdImport`: leases, users, roles, alarms and the last compaction.
  * Unlike the versions of the keys, these buckets are kept in memory. The file is not trusted, so each entry is checked.
  */
+import { isDeadline } from '../../api/reserved.js';
 import {
   AlarmMember,
   AlarmType,
@@ -99,6 +100,8 @@ export class StoredTables {
     const { ID, TTL } = decodeValue(StoredLease, entry);
     const keyMatchesId = fromBytes(schema.encodeInteger(ID)) === fromBytes(entry.key);
     if (ID === 0 || !keyMatchesId) throw damagedEntryError(entry, 'is not the lease of its id');
+    // `export.ts` has made this lease from a deadline, and its keys get that deadline back.
+    if (isDeadline(ID)) return;
     this.leases.set(ID, Math.max(1, TTL));
   }
 

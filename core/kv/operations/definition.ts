@@ -109,6 +109,8 @@ export interface Entry {
   readonly index: number;
   /** The session of the write, or 0 if it has none. */
   readonly session: number;
+  /** The leader's wall clock in ms since 1970, or 0 if it has none. It can be earlier than in the entry before. */
+  readonly timeMs: number;
   readonly user: string | undefined;
 }
 
@@ -132,6 +134,8 @@ export interface NodeContext {
   readonly user: string | undefined;
   /** The deadlines of the leases. Null unless only the leader answers the method. */
   readonly deadlines: LeaseDeadlines | null;
+  /** The node's time in ms since 1970. A simulated node may have no wall clock. */
+  readonly wallClockMs?: number | undefined;
   /** The access to Raft. It is absent where a store runs without Raft. */
   readonly cluster?: ClusterContext | undefined;
   audit(): void;

@@ -2,7 +2,7 @@
  * The write behind etcd's `LeaseGrant` call. It creates a lease: a time to live that puts can attach keys to. Those
  * keys are deleted when the lease ends. `definition.ts` explains the parts of an operation.
  */
-import { isOwnLease } from '../../api/reserved.js';
+import { isDeadline } from '../../api/reserved.js';
 import { deriveId } from '../epoch.js';
 import * as text from '../text/json-fields.js';
 import * as refusal from '../refusal.js';
@@ -35,7 +35,7 @@ export const grant: WriteDefinition<Grant, GrantResult, 'LeaseGrant'> = {
   kind: 'grant',
   parse: {
     LeaseGrant({ ID: lease, TTL }, { leaseTtlMin = 1 }) {
-      if (isOwnLease(lease))
+      if (isDeadline(lease))
         return refusal.refused(
           'invalid',
           `the id ${lease} is reserved for a key's time to live; choose another one.`,

@@ -3,9 +3,9 @@
  * deadlines are only in the memory of the leader. As in etcd, a missing lease is not an error. If `answer` returns
  * null, the node retries the query a moment later. `definition.ts` explains the other parts of a query.
  */
-import { isOwnLease } from '../../api/reserved.js';
+import { deadlineOf, isDeadline, secondsUntil } from '../../api/reserved.js';
 import { RENEWED_LEASES_MAX } from '../../api/sizes.js';
-import { leaseOfKey, mayNotSeeLease, refused } from '../refusal.js';
+import { deadlineIsNoLease, mayNotSeeLease, refused } from '../refusal.js';
 import type { ByteString, LeaseId, LeaseView, Refused } from '../types.js';
 import type { QueryContext, QueryDefinition } from './definition.js';
 import type { State } from '../state.js';
@@ -24,7 +24,7 @@ export const keepAlive: QueryDefinition<
   kind: 'keep-alive',
   parse: {
     LeaseKeepAlive: ({ ID }) =>
-      isOwnLease(ID) ? leaseOfKey(ID) : { kind: 'keep-alive', lease: ID },
+      isDeadline(ID) ? deadlineIsNoLease(ID) : { kind: 'keep-alive', lease: ID },
   },
   authorize: ({ lease }, rights) => rights.writeLease(lease),
   subject: ({ lease }) => `lease ${lease}`,
@@ -45,8 +45,10 @@ export const renewLeases: QueryDefinition<
       if (request.leases.length > RENEWED_LEASES_MAX)
         return refused('invalid', `one request may renew ${RENEWED_LEASES_MAX} leases; split it.`);
       const leases = request.leases.map(({ ID }) => ID);
-      const own = leases.find(isOwnLease);
-      return own === undefined ? { kind: 'renew-leases', leases } : leaseOfKey(own);
+      const deadline = leases.find(isDeadline);
+      return deadline === undefined
+        ? { kind: 'renew-leases', leases }
+        : deadlineIsNoLease(deadline);
     },
   },
   authorize({ leases }, rights) {
@@ -85,7 +87,9 @@ export const timeToLive: QueryDefinition<
   },
   authorize: ({ lease, withKeys }, rights) => (withKeys ? rights.readLease(lease) : null),
   subject: ({ lease }) => `lease ${lease}`,
-  answer({ lease: ID, withKeys }, { header, state, deadlines, isApplying }) {
+  answer({ lease: ID, withKeys }, context) {
+    if (isDeadline(ID)) return describeDeadline(ID, context);
+    const { header, state, deadlines, isApplying } = context;
     const lease = state.leases.get(ID);
     if (lease === undefined) return { header, ID, TTL: MISSING_LEASE_TTL };
     // While an entry is being applied, some of the keys may be detached already.
@@ -95,10 +99,24 @@ export const timeToLive: QueryDefinition<
       const message = `lease ${ID} has too many keys for one response; ask for them with ListLeaseKeys.`;
       return refused('response-too-large', message);
     }
-    const TTL = Math.floor(deadlines.leftMs(state.leases.describe(lease)) / 1_000);
+    const TTL = Math.floor(deadlines.leftMs(lease) / 1_000);
     return { header, ID, TTL, grantedTTL: lease.ttl, keys };
   },
 };
+
+/** The answer lists no keys, because they may belong to different users. The original time to live is not stored. */
+function describeDeadline(
+  ID: LeaseId,
+  { header, state, isApplying, wallClockMs = 0 }: QueryContext,
+) {
+  const deadlineMs = deadlineOf(ID);
+  if (deadlineMs <= wallClockMs && !state.leases.deadlines.has(deadlineMs)) {
+    // Reads still see the keys that an entry in progress has deleted.
+    return isApplying ? null : { header, ID, TTL: MISSING_LEASE_TTL };
+  }
+  const TTL = secondsUntil(deadlineMs, wallClockMs);
+  return { header, ID, TTL, grantedTTL: TTL };
+}
 
 export const listLeases: QueryDefinition<
   { readonly kind: 'list-leases'; readonly after: LeaseView | undefined },

@@ -2,15 +2,14 @@
  * The write behind `Modify`, which etcd lacks. It sets a key or adds to its number, if some comparisons hold, and gives the key a
  * time to live in the same entry. Watches and the history see an ordinary put. `definition.ts` explains the parts of an operation.
  *
- * The time to live is a lease that belongs to the key (`../lease-table.ts`). See docs/decisions.md#counters-and-times-to-live.
+ * The key's deadline is the time of the entry plus the time to live. See docs/decisions.md#counters-and-times-to-live.
  */
 import type { ModifyRequest } from '#proto/generated/messages.js';
-import { isOwnLease, ownLeaseId } from '../../api/reserved.js';
-import { deriveId } from '../epoch.js';
+import { deadlineOf, encodeDeadline } from '../../api/reserved.js';
 import { checkPut, evaluateCompare, putKey } from '../execution.js';
 import { NEWEST } from '../data/keyspace.js';
-import { refused } from '../refusal.js';
-import { checkHeapQuota, checkQuota, type State } from '../state.js';
+import { noKeyToKeep, refused } from '../refusal.js';
+import { checkQuota, type State } from '../state.js';
 import { describeForAudit, describeKeys, describeValue, quoteKey } from '../text/descriptions.js';
 import * as text from '../text/json-fields.js';
 import {
@@ -26,14 +25,14 @@ import type { WriteDefinition } from './definition.js';
 import { checkTtl } from './grant.js';
 import { checkKey, type RequestLimits } from './limits.js';
 
-/** With neither `value` nor `add`, the key keeps its value. With neither `ttl` nor `lease`, it keeps its lease. */
+/** With neither `value` nor `add`, the key keeps its value. With neither `ttlMs` nor `lease`, it keeps its time. */
 export interface Modify {
   readonly kind: 'modify';
   readonly key: ByteString;
   readonly value: ByteString | null;
   readonly add?: number | undefined;
-  /** In seconds, or 0. With `add`, it counts only if the key has no lease. */
-  readonly ttl: number;
+  /** The time to live, or 0. With `add`, it counts only if the key does not expire yet. */
+  readonly ttlMs: number;
   readonly lease: LeaseId;
   readonly compares: readonly Compare[];
 }
@@ -65,28 +64,28 @@ export const modify: WriteDefinition<Modify, ModifyResult, 'Modify'> = {
     key: text.bytes('key'),
     value: text.bytesOrNull('value'),
     add: text.optional('add', text.requiredInteger),
-    ttl: text.count('ttl'),
+    ttlMs: text.count('ttl-ms'),
     lease: text.int64('lease'),
     compares: text.list('if', COMPARE_CODEC),
   }),
-  describe({ key, value, add, ttl, lease, compares }) {
+  describe({ key, value, add, ttlMs, lease, compares }) {
     const name = describeKeys({ key, end: null });
     const put = value === null ? `renew ${name}` : `put ${name} = ${describeValue(value)}`;
     const parts = [add === undefined ? put : `increment ${name} by ${add}`];
-    if (ttl > 0) parts.push(`(ttl ${ttl} s)`);
+    if (ttlMs > 0) parts.push(`(ttl ${ttlMs / 1_000} s)`);
     if (lease !== NO_LEASE) parts.push(`(lease ${lease})`);
     if (compares.length > 0) parts.push(`if ${compares.map(describeCompare).join(' and ')}`);
     return parts.join(' ');
   },
 
-  *execute(operation, state, { index }) {
+  *execute(operation, state, { timeMs }) {
     const { keyspace } = state;
     for (const [at, compare] of operation.compares.entries()) {
       if (keyspace.counter.left <= 0) yield;
       if (!(yield* evaluateCompare(compare, keyspace, NEWEST)))
         return { kind: 'modify', revision: keyspace.revision, failedCompare: at, sum: 0 };
     }
-    return write(operation, state, index);
+    return write(operation, state, timeMs);
   },
   remember: ({ revision, failedCompare, sum }) =>
     failedCompare === null
@@ -106,11 +105,13 @@ export const modify: WriteDefinition<Modify, ModifyResult, 'Modify'> = {
 };
 
 function parseModify(request: ModifyRequest, limits: RequestLimits): Modify | Refused {
-  const { key, value = null, add, ttl, lease } = request;
-  const problem = checkKey(key) ?? checkTtl(ttl);
+  const { key, value = null, add, lease } = request;
+  const ttlMs = request.ttl * 1_000 + request.ttlMs;
+  const problem = checkKey(key) ?? checkTtl(ttlMs / 1_000);
   if (problem !== null) return problem;
-  if (ttl < 0) return refused('invalid', `the time to live is ${ttl} s; give at least 1 s.`);
-  if (ttl > 0 && lease !== NO_LEASE)
+  if (request.ttl < 0 || request.ttlMs < 0)
+    return refused('invalid', 'the time to live is negative; give at least 1 ms.');
+  if (ttlMs > 0 && lease !== NO_LEASE)
     return refused('invalid', 'the write has a time to live and a lease; choose one.');
   if (typeof add === 'bigint')
     return refused('invalid', `${add} is too much to add; a counter stays between -2^53 and 2^53.`);
@@ -128,23 +129,23 @@ function parseModify(request: ModifyRequest, limits: RequestLimits): Modify | Re
       );
     compares.push(compare);
   }
-  return { kind: 'modify', key, value, ...(add !== undefined && { add }), ttl, lease, compares };
+  return { kind: 'modify', key, value, ...(add !== undefined && { add }), ttlMs, lease, compares };
 }
 
 /** All refusals come before the first change. */
 function write(
-  { key, value, add, ttl, lease }: Modify,
+  { key, value, add, ttlMs, lease }: Modify,
   state: State,
-  index: number,
+  timeMs: number,
 ): ModifyResult | Refused {
-  const { keyspace, leases } = state;
+  const { keyspace, rules } = state;
   const current = keyspace.get(key);
   const sum = add === undefined ? 0 : addToCounter(key, current?.value, add);
   if (typeof sum !== 'number') return sum;
   const newValue = add === undefined ? value : String(sum);
   const oldLease = current?.lease ?? NO_LEASE;
-  const grants = ttl > 0 && (add === undefined || oldLease === NO_LEASE);
-  const addsLease = grants && !isOwnLease(oldLease);
+  // A due key may wait for its deletion, above all after a stop of the cluster. A renewal must not revive it.
+  if (newValue === null && rules.isDue(deadlineOf(oldLease), timeMs)) return noKeyToKeep(key);
   const put: Put = {
     kind: 'put',
     key,
@@ -153,30 +154,14 @@ function write(
     prevKv: false,
     ...(newValue === null && { ignoreValue: true }),
   };
-  const problem =
-    checkKey(key) ??
-    checkPut(put, state) ??
-    (addsLease ? checkHeapQuota(state) : checkQuota(state));
+  const problem = checkKey(key) ?? checkPut(put, state) ?? checkQuota(state);
   if (problem !== null) return problem;
 
-  // The id of a lease tells its time, so it stays only if that is the same.
-  const needsNewId = addsLease || (grants && leases.get(oldLease)?.ttl !== ttl);
-  const newLease = needsNewId ? findUnusedId(state, ttl, index) : put.lease;
-  if (grants) leases.add({ lease: newLease, ttl, granted: index });
+  const setsDeadline = ttlMs > 0 && (add === undefined || oldLease === NO_LEASE);
   const revision = keyspace.revision + 1;
-  putKey(needsNewId ? { ...put, lease: newLease } : put, state, revision);
+  putKey(setsDeadline ? { ...put, lease: encodeDeadline(timeMs + ttlMs) } : put, state, revision);
   keyspace.completeRevision(revision);
   return { kind: 'modify', revision, failedCompare: null, sum };
-}
-
-/** Used serial numbers come in long runs, so the search jumps far. */
-const SERIAL_STEP = 618_033_989;
-
-function findUnusedId({ leases, epochs }: State, ttl: number, index: number): LeaseId {
-  for (let serial = deriveId(epochs, index); ; serial += SERIAL_STEP) {
-    const id = ownLeaseId(ttl, serial);
-    if (leases.get(id) === undefined) return id;
-  }
 }
 
 /** Returns the sum, or the refusal `wrong-value`. A missing key counts as 0. No message has the value, which may be a secret. */

@@ -2,9 +2,10 @@
  * The write behind etcd's `LeaseRevoke` call. It ends a lease before its time, and deletes the attached keys in one
  * revision. `definition.ts` explains the parts of an operation.
  */
+import { isDeadline } from '../../api/reserved.js';
 import { endLease } from '../execution.js';
 import * as text from '../text/json-fields.js';
-import { leaseNotFound } from '../refusal.js';
+import { deadlineIsNoLease, leaseNotFound } from '../refusal.js';
 import type { LeaseId } from '../types.js';
 import type { WriteDefinition } from './definition.js';
 
@@ -20,7 +21,10 @@ export interface RevokeResult {
 
 export const revoke: WriteDefinition<Revoke, RevokeResult, 'LeaseRevoke'> = {
   kind: 'revoke',
-  parse: { LeaseRevoke: ({ ID }) => ({ kind: 'revoke', lease: ID }) },
+  parse: {
+    LeaseRevoke: ({ ID }) =>
+      isDeadline(ID) ? deadlineIsNoLease(ID) : { kind: 'revoke', lease: ID },
+  },
 
   authorize: ({ lease }, rights) => rights.writeLease(lease),
   isAudited: () => true,

@@ -25,7 +25,7 @@ export function* applyWrite(state: State, write: Write, index: number): Steps<Ou
   const refused = checkPermission(operation, user, state);
   if (refused !== null) return answerForbiddenWrite(state, write, refused);
   const definition = writeDefinition(operation);
-  const entry = { session: sessionId, index, user };
+  const entry = { session: sessionId, index, user, timeMs: write.timeMs ?? 0 };
   const alarmRefusal = checkAlarms(state.alarms, operation);
   if (sessionId === NO_SESSION)
     return alarmRefusal ?? (yield* definition.execute(operation, state, entry));

@@ -3,7 +3,7 @@
  * (`state-lines.ts`), but only the current keys, the leases and the users. This file writes a backup's first line, the
  * head. This file also checks a backup, and converts the backup into the first state of a new cluster.
  */
-import { isOwnLease, ttlOfOwnLease } from '../../api/reserved.js';
+import { deadlineOf, isDeadline, isGrantedLease } from '../../api/reserved.js';
 import { Auth } from '../auth/auth.js';
 import { authLineCount, authLines, AuthReader, type AuthLine } from './auth-lines.js';
 import { SnapshotMalformed } from './snapshot-restorer.js';
@@ -89,6 +89,8 @@ export interface RestorePlan extends BackupTables {
   /** The first line of the new state. */
   readonly line: string;
   readonly keys: number;
+  /** The keys whose deadline has passed. They are restored, and the first leader deletes them. */
+  readonly dueKeys: number;
   /** The highest node id of the old cluster. The id is 0 unless the file is a node's snapshot. */
   readonly highestMember: number;
   readonly revision: number;
@@ -103,7 +105,7 @@ export interface RestorePlan extends BackupTables {
  *
  * The new cluster gets the current keys. Older versions, sessions and members of the old cluster are left out. Users
  * and roles are kept. Leases are kept, with their full time to live. A key whose lease is missing is left out, because
- * that lease ended during the backup. A key's own lease also ends when the key is written again, so such a key stays.
+ * that lease ended during the backup. A key with a time to live keeps its deadline.
  */
 export class BackupCheck {
   #lineCount = 0;
@@ -111,6 +113,7 @@ export class BackupCheck {
   #problem: string | null = null;
   #head: StateHead | null = null;
   #keyCount = 0;
+  #dueKeys = 0;
   #memoryOfKeys = 0;
   #pairBytesMax = 0;
   readonly #leases = new Map<LeaseId, number>();
@@ -118,6 +121,9 @@ export class BackupCheck {
   readonly #keyCountByLease = new Map<LeaseId, number>();
   #lastKey: ByteString = '';
   #isPastKeys = false;
+
+  /** `wallClockMs` is the time at which `dueKeys` are counted. */
+  constructor(private readonly wallClockMs = 0) {}
 
   add(line: string): void {
     if (this.#problem !== null) return;
@@ -150,20 +156,16 @@ export class BackupCheck {
       throw new SnapshotMalformed(this.#lineCount + 1, problem);
     }
     let keys = this.#keyCount;
-    for (const [lease, count] of this.#keyCountByLease) {
-      if (this.#leases.has(lease)) continue;
-      if (isOwnLease(lease)) this.#leases.set(lease, ttlOfOwnLease(lease));
-      else keys -= count;
-    }
-    // The key of such a lease was written after the backup's revision, or deleted before it.
-    for (const lease of this.#leases.keys())
-      if (isOwnLease(lease) && !this.#keyCountByLease.has(lease)) this.#leases.delete(lease);
+    for (const [lease, count] of this.#keyCountByLease) if (!this.#leases.has(lease)) keys -= count;
+    // After a move to etcd, deadlines are leases there (`../etcd-snapshot/export.ts`). Now they are deadlines again.
+    for (const lease of this.#leases.keys()) if (isDeadline(lease)) this.#leases.delete(lease);
     const tables = { leases: this.#leases, auth: this.#auth.auth };
     const line = restoredHead(revision, keys, tables);
     const memory = this.#memoryOfKeys + tables.leases.size * MEMORY_OF_LEASE + tables.auth.memory;
     return {
       line,
       keys,
+      dueKeys: this.#dueKeys,
       highestMember: head.highestMember,
       ...tables,
       revision,
@@ -196,7 +198,8 @@ export class BackupCheck {
     const bytes = key.length + value.length;
     this.#pairBytesMax = Math.max(this.#pairBytesMax, bytes);
     this.#memoryOfKeys += MEMORY_OF_KEY + bytes + (lease === NO_LEASE ? 0 : MEMORY_OF_ATTACHMENT);
-    if (lease !== NO_LEASE)
+    if (deadlineOf(lease) <= this.wallClockMs) this.#dueKeys += 1;
+    if (isGrantedLease(lease))
       this.#keyCountByLease.set(lease, (this.#keyCountByLease.get(lease) ?? 0) + 1);
   }
 }
@@ -211,5 +214,5 @@ export function restoredLine(text: string, { leases }: Pick<RestorePlan, 'leases
   const line = parseStateLine(text);
   if (line.kind !== 'key') return null;
   const { lease } = line.pair;
-  return lease === NO_LEASE || leases.has(lease) ? keyLine(line.pair) : null;
+  return !isGrantedLease(lease) || leases.has(lease) ? keyLine(line.pair) : null;
 }

@@ -92,7 +92,6 @@ export class SnapshotCursor {
       keys: keyspace.size,
       sessions: sessions.size,
       leases: leases.size,
-      leaseClockMs: leases.clockMs,
       auth: authLineCount(auth),
       members: members.size,
     };

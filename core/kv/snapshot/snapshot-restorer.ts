@@ -134,7 +134,6 @@ class StateBuilder {
     if (line.kind === 'head') {
       if (this.head !== null) throw new Malformed('is a second head');
       this.head = line.head;
-      this.leases.advanceClock(line.head.leaseClockMs ?? 0);
       return;
     }
     const head = this.#requireHead();

@@ -6,6 +6,7 @@
  * follow, then the older versions, their times, the sessions, the leases, the users and the members. Equal states have
  * equal lines, so nodes can compare their snapshots by checksum.
  */
+import { deadlineOf, encodeDeadline, isDeadline } from '../../api/reserved.js';
 import { ALARM_FIELDS, type Alarm } from '../alarms.js';
 import { decodeAuthLine, type AuthLine } from './auth-lines.js';
 import { decodeEpochs, encodeEpochs, type Epochs } from '../epoch.js';
@@ -28,12 +29,12 @@ import {
   readString,
   type JsonObject,
 } from '../text/json-readers.js';
-import { COUNT, parseCount, createPairParser, POSITIVE } from '../text/fast-parser.js';
+import { COUNT, parseCount, createPairParser, POSITIVE, TEXT } from '../text/fast-parser.js';
 import type { Answer, StoredAnswer } from '../sessions/stored-answer.js';
 import { OUTSTANDING_MAX, type Session, type SessionState } from '../sessions/session-table.js';
-import { NO_LEASE, type Pair, type RefusalCode, type LeaseView } from '../types.js';
+import { NO_LEASE, type LeaseId, type Pair, type RefusalCode, type LeaseView } from '../types.js';
 import type { Stamp } from '../data/timeline.js';
-import { timeField } from '../text/time.js';
+import { parseTime, timeField } from '../text/time.js';
 
 /** The first line. Its text omits `leases` and all later fields while they have their initial value. */
 export interface StateHead {
@@ -49,7 +50,6 @@ export interface StateHead {
   readonly sessions: number;
   readonly members: number;
   readonly leases: number;
-  readonly leaseClockMs?: number | undefined;
   /** The number of lines about users and roles. */
   readonly auth: number;
   readonly alarms: readonly Alarm[];
@@ -82,7 +82,6 @@ const HEAD_CODEC = fields.record<StateHead>({
   sessions: fields.requiredCount('sessions'),
   members: fields.requiredCount('members'),
   leases: fields.count('leases'),
-  leaseClockMs: fields.optional('leaseClockMs', fields.count),
   auth: fields.count('auth'),
   highestMember: fields.count('highestMember'),
   epochs: { write: encodeEpochs, read: decodeEpochs },
@@ -123,8 +122,21 @@ const encodeSub = (sub: number): string => (sub === 0 ? '' : `,"sub":${sub}`);
 function encodePair(pair: Pair): string {
   const { createRevision, modRevision, version, lease } = pair;
   const bytes = `${fields.encodeBytesField('key', pair.key)},${fields.encodeBytesField('value', pair.value)}`;
-  const leaseText = lease === NO_LEASE ? '' : `,"lease":${encodeInt64(lease)}`;
-  return `${bytes},"create":${createRevision},"mod":${modRevision},"version":${version}${leaseText}`;
+  return `${bytes},"create":${createRevision},"mod":${modRevision},"version":${version}${encodeLeaseField(lease)}`;
+}
+
+const EXPIRES = timeField('expires');
+
+function encodeLeaseField(lease: LeaseId): string {
+  if (lease === NO_LEASE) return '';
+  return isDeadline(lease)
+    ? `,${EXPIRES.write(deadlineOf(lease))}`
+    : `,"lease":${encodeInt64(lease)}`;
+}
+
+function decodeLeaseField(json: JsonObject): LeaseId {
+  if (json['expires'] !== undefined) return encodeDeadline(EXPIRES.read(json, 0));
+  return json['lease'] === undefined ? NO_LEASE : asInt64(json['lease'], 'lease');
 }
 
 /**
@@ -151,9 +163,8 @@ function encodeAnswer([sequence, { sum, answer }]: readonly [number, StoredAnswe
   return `[${sequence},${sum},${revision},[${counts.join(',')}],[${branches.join(',')}]]`;
 }
 
-export function encodeLease({ lease, ttl, granted, passedMs }: LeaseView): string {
-  const passed = passedMs === undefined ? '' : `,"passedMs":${passedMs}`;
-  return `{"lease":${encodeInt64(lease)},"ttl":${ttl},"granted":${granted}${passed}}`;
+export function encodeLease({ lease, ttl, granted }: LeaseView): string {
+  return `{"lease":${encodeInt64(lease)},"ttl":${ttl},"granted":${granted}}`;
 }
 
 export function encodeMemberLine(node: number, member: Member): string {
@@ -198,7 +209,7 @@ export function parseJsonLine(text: string): StateLine {
 
 const parsePair = createPairParser(
   '{',
-  `,"create":${COUNT},"mod":${COUNT},"version":${POSITIVE}(?:,"lease":${COUNT})?(?:,"sub":${COUNT})?}`,
+  `,"create":${COUNT},"mod":${COUNT},"version":${POSITIVE}(?:,"lease":${COUNT}|,"expires":${TEXT})?(?:,"sub":${COUNT})?}`,
 );
 
 /** A fast path for a pair with an ASCII key, and a lease id from 0 to 2^53 - 1. Returns null for any other line. */
@@ -209,8 +220,10 @@ function parsePlainKeyLine(text: string): Extract<StateLine, { kind: 'key' }> | 
   const createRevision = parseCount(after[1]);
   const modRevision = parseCount(after[2]);
   const version = parseCount(after[3]);
-  const lease = parseCount(after[4]);
-  const sub = parseCount(after[5]);
+  const deadlineMs = after[5] === undefined ? null : parseTime(after[5]);
+  if (deadlineMs === -1) return null;
+  const lease = deadlineMs === null ? parseCount(after[4]) : encodeDeadline(deadlineMs);
+  const sub = parseCount(after[6]);
   // `parseCount` returns -1 for a number above 2^53 - 1. The general parser handles that case.
   if (createRevision < 0 || modRevision < 0 || version < 0 || lease < 0 || sub < 0) return null;
   const pair = { key, value, createRevision, modRevision, version, lease };
@@ -231,7 +244,7 @@ function decodePair(json: JsonObject): Pair {
     createRevision: readCount(json, 'create'),
     modRevision: readCount(json, 'mod'),
     version: readCount(json, 'version'),
-    lease: json['lease'] === undefined ? NO_LEASE : asInt64(json['lease'], 'lease'),
+    lease: decodeLeaseField(json),
   };
   if (pair.version === 0) throw new Malformed('has "version" 0; versions begin at 1');
   return pair;
@@ -264,9 +277,7 @@ function decodeLease(json: JsonObject): LeaseView {
   };
   if (lease.lease === NO_LEASE || lease.ttl === 0)
     throw new Malformed('has a lease with id or "ttl" 0');
-  return json['passedMs'] === undefined
-    ? lease
-    : { ...lease, passedMs: readCount(json, 'passedMs') };
+  return lease;
 }
 
 function decodeStoredAnswer(value: unknown): readonly [number, StoredAnswer] {

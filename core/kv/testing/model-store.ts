@@ -120,7 +120,9 @@ export class ModelStore {
       case 'login':
         throw new Refusal('auth-disabled');
       case 'expire-login':
-      case 'lease-clock':
+        return { kind: 'done' };
+      // Deadlines have their own model, in commands/expire-keys.test.ts.
+      case 'expire-keys':
         return { kind: 'done' };
       case 'write':
         return this.#write(command);

@@ -7,7 +7,6 @@ import type { RangeCursor } from '../ranges/range-cursor.js';
 import { ReadableBytes } from './readable-bytes.js';
 import type { Store } from '../store.js';
 import { StoredPair } from '../data/stored-pair.js';
-import { NO_LEASE } from '../types.js';
 
 /** This many keys take about 1 ms. A slice also ends after 256 KiB of keys and values. */
 const KEYS_PER_SLICE = 1_000;
@@ -63,7 +62,7 @@ export class KeyListing {
     for (const pair of pairs) {
       if (!(pair instanceof StoredPair))
         throw new TypeError('a range with values has only stored pairs.');
-      text.addLine(pair.keyBytes, pair.valueBytes, pair.lease !== NO_LEASE);
+      text.addLine(pair.keyBytes, pair.valueBytes, pair.lease);
     }
     this.#keyCount += pairs.length;
     return text.take();

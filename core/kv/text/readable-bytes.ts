@@ -3,6 +3,9 @@
  * Text stays as it is, in any language. The escapes are `\\`, `\n`, `\r`, `\t`, and `\xNN` for one byte, so `printf %b`
  * returns the original bytes.
  */
+import { deadlineOf, isDeadline } from '../../api/reserved.js';
+import { NO_LEASE, type LeaseId } from '../types.js';
+import { formatTime } from './time.js';
 import { toBytes, countContinuationBytes } from './conversions.js';
 import type { ByteString } from '../types.js';
 
@@ -60,9 +63,10 @@ export class ReadableBytes {
     for (let at = 0; at < text.length; at++) this.#bytes[this.#length++] = text.charCodeAt(at);
   }
 
-  /** A key with a lease becomes a comment. The text has no leases, so an import would create a lock that never expires. */
-  addLine(key: Uint8Array, value: Uint8Array, hasLease: boolean): void {
-    if (hasLease) this.addAscii('# with a lease: ');
+  /** A key with a lease or a deadline becomes a comment. Otherwise an import would make it permanent. */
+  addLine(key: Uint8Array, value: Uint8Array, lease: LeaseId): void {
+    if (isDeadline(lease)) this.addAscii(`# until ${formatTime(deadlineOf(lease))}: `);
+    else if (lease !== NO_LEASE) this.addAscii('# with a lease: ');
     this.addKey(key);
     this.addAscii(' = ');
     this.addValue(value);

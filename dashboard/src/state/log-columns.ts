@@ -16,6 +16,7 @@ const HOUSEKEEPING = new Set([
   'close-session',
   'expire-session',
   'expire-lease',
+  'expire-keys',
   'compact',
   'member',
   'begin-epoch',

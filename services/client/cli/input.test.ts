@@ -63,7 +63,7 @@ test.each(WRITES)('%s sends its --request-id', async (command) => {
   const server = new AgreeingServer();
   world.connect = () => Relevo.over(server, ['server']);
   // Exactly one of these has the right number of arguments, or two if one is optional.
-  for (const args of ['', ' 1', ' 1 read', ' 1 read 1'])
+  for (const args of ['', ' 1', ' 1 1', ' 1 read 1'])
     await run(`--request-id 7:9 ${command}${args}`);
   const writes = server.sent.filter(({ kind }) => kind === RequestKind.write);
   expect(new Set(writes.map(({ session, sequence }) => `${session}:${sequence}`))).toEqual(

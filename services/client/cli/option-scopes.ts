@@ -14,13 +14,13 @@ export const OPTION_SCOPES: readonly { flag: string; owner?: string; usedBy: str
   {
     flag: '--request-id',
     usedBy:
-      'set, cas, del, lease grant, lease revoke, auth disable, user add, user password, user remove, user grant, user revoke, ' +
+      'set, cas, del, incr, expire, lease grant, lease revoke, auth disable, user add, user password, user remove, user grant, user revoke, ' +
       'role add, role remove, role permit, role forbid',
   },
   {
     flag: '--key64',
     usedBy:
-      'get, set, cas, del, ls, history, undo, export, import, watch, role permit, role forbid',
+      'get, set, cas, del, incr, expire, ls, history, undo, export, import, watch, role permit, role forbid',
   },
   { flag: '--via', usedBy: 'set, get, del, ls, cas, probe, cluster' },
   { flag: '--value64', usedBy: 'set, cas, elect' },

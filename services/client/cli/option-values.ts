@@ -5,6 +5,7 @@
 import { InvalidArgumentError } from 'commander';
 import { int64Of } from '#core/protobuf/index.js';
 import type { LeaseId } from '../index.js';
+import { UsageError } from './exit-code.js';
 
 export function parseWholeNumber(text: string): number {
   const value = Number(text);
@@ -44,4 +45,22 @@ export function parseSeconds(text: string): number {
   throw new InvalidArgumentError(
     'Expected a time of at least a second, such as 30s, 5m, 1h or 7d.',
   );
+}
+
+/** Parses a key's time to live, such as `500ms`, `2.5s` or `7d`, and returns seconds, which are the default unit. */
+export function parseKeyTtl(text: string): number {
+  const [, count = '0', unit = 's'] = /^(\d{1,10}(?:\.\d+)?)(ms|[smhd])?$/.exec(text) ?? [];
+  const seconds =
+    unit === 'ms' ? Number(count) / 1_000 : Number(count) * (SECONDS_PER_UNIT[unit] ?? 1);
+  if (seconds > 0) return seconds;
+  throw new InvalidArgumentError('Expected a time above 0, such as 500ms, 30s, 5m, 1.5h or 7d.');
+}
+
+/** Parses an argument of a command with one of these functions. Throws a UsageError. */
+export function parseArgument<Value>(parse: (text: string) => Value, argument: string): Value {
+  try {
+    return parse(argument);
+  } catch (error) {
+    throw new UsageError(`"${argument}": ${(error as Error).message}`);
+  }
 }

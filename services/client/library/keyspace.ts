@@ -94,7 +94,7 @@ export abstract class Keyspace {
 
   /**
    * Lets the key expire `ttl` seconds from now, and keeps its value. Watches see a put. Resolves with false, and creates nothing, if the
-   * key does not exist.
+   * key does not exist, or if its time has passed.
    */
   async expire(key: Data, ttl: number, options: GuardedOptions = {}): Promise<boolean> {
     try {
@@ -106,7 +106,10 @@ export abstract class Keyspace {
     }
   }
 
-  /** Resolves with the whole seconds that the key has left: Infinity if it does not expire, and null if it does not exist. */
+  /**
+   * Resolves with the whole seconds that the key has left, and at least 1: Infinity if it does not expire, and null if
+   * it does not exist. `expiresAt` of a pair has the exact time.
+   */
   async timeToLive(
     this: Keys & Keyspace,
     key: Data,
@@ -118,9 +121,9 @@ export abstract class Keyspace {
       const pair = await this.get(copy, options);
       if (pair === null) return null;
       if (pair.lease === 0) return Infinity;
-      if (pair.lease === ended) return 0;
+      if (pair.lease === ended) return 1;
       const status = await this.lease.timeToLive(pair.lease, options);
-      if (status !== null) return status.ttl;
+      if (status !== null) return Math.max(1, status.ttl);
       ended = pair.lease;
     }
   }

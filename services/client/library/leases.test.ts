@@ -69,16 +69,16 @@ test('a lease that nobody can renew is lost when its time has passed', async () 
   await relevo.close(100);
 });
 
-test('a put attaches the key to a lease, and a ttl grants one for it', async () => {
+test('a put attaches the key to a lease, and a ttl gives it a deadline instead', async () => {
   const { relevo } = await connected();
   const { lease } = await relevo.lease.grant(60);
   await relevo.put('a', '1', { lease });
-  expect(await relevo.get('a')).toMatchObject({ lease });
-  await relevo.put('b', '1', { ttl: 30 });
-  expect(await relevo.lease.list()).toEqual([
-    { lease, ttl: 60 },
-    { lease: (await relevo.get('b'))?.lease, ttl: 30 },
-  ]);
+  expect(await relevo.get('a')).toMatchObject({ lease, expiresAt: null });
+  await relevo.put('b', '1', { ttl: 2.5 });
+  // The node in memory has no wall clock, so its deadlines count from 1970.
+  expect((await relevo.get('b'))?.expiresAt).toEqual(new Date(2_500));
+  expect(await relevo.timeToLive('b')).toBe(3);
+  expect(await relevo.lease.list()).toEqual([{ lease, ttl: 60 }]);
   await expect(relevo.put('b', '1', { ttl: 30, lease })).rejects.toBeInstanceOf(TypeError);
   await expect(relevo.lease.grant(0.5)).rejects.toThrow(/whole number/);
   expect(await relevo.lease.timeToLive(999)).toBeNull();

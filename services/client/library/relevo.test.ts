@@ -74,7 +74,7 @@ test('a cancelled lock does not advise a retry with a request id', async () => {
 
 describe('a put with a ttl', () => {
   test('refuses 0, and treats undefined as no ttl', async () => {
-    await expect(relevo.put('a', '1', { ttl: 0 })).rejects.toThrow('seconds from 1 on');
+    await expect(relevo.put('a', '1', { ttl: 0 })).rejects.toThrow('seconds above 0');
     await relevo.put('a', '1', { ttl: undefined });
     expect(await relevo.get('a')).toMatchObject({ version: 1, lease: 0 });
   });

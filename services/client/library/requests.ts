@@ -111,7 +111,8 @@ export function modifyRequest(
     key: toWireBytes(key),
     value: value === undefined ? undefined : toWireValue(value),
     add,
-    ttl,
+    // With 0 ms, the key would not expire. The node refuses a time that is too long.
+    ttlMs: ttl && Math.min(Number.MAX_SAFE_INTEGER, Math.max(1, Math.round(ttl * 1_000))),
     lease: normalizeLeaseId(lease),
     compare: [lock?.isOwner, expected].filter((each) => each !== undefined).map(toWireCompare),
   };

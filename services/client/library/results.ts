@@ -1,4 +1,5 @@
 /** Turns etcd's responses into the results of the library's methods (`types.ts`); the reverse of `requests.ts`. */
+import { deadlineOf, isDeadline } from '#core/api/reserved.js';
 import { escapeControl } from '#core/text/safe-text.js';
 import { decodeViews, MalformedMessage, type MessageType } from '#core/protobuf/index.js';
 import {
@@ -103,6 +104,10 @@ class DecodedPair implements Pair {
     return this.value.toString();
   }
 
+  get expiresAt(): Date | null {
+    return isDeadline(this.lease) ? new Date(deadlineOf(this.lease)) : null;
+  }
+
   json(): unknown {
     try {
       return JSON.parse(UTF8.decode(this.value));
@@ -118,10 +123,17 @@ class DecodedPair implements Pair {
   }
 
   toJSON(): object {
-    const { key, value, createRevision, modRevision, version, lease } = this;
+    const { key, value, createRevision, modRevision, version, lease, expiresAt } = this;
     const id = typeof lease === 'bigint' ? String(lease) : lease;
     const keyAndValue = { ...bytesJson('key', key), ...bytesJson('value', value) };
-    return { ...keyAndValue, createRevision, modRevision, version, lease: id };
+    return {
+      ...keyAndValue,
+      createRevision,
+      modRevision,
+      version,
+      lease: id,
+      ...(expiresAt && { expiresAt }),
+    };
   }
 
   [INSPECT](): object {

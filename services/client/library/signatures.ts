@@ -39,8 +39,9 @@ const VALUE = is('text, bytes or a finite number (putJson writes other values)',
 const FLAG = optional(is('true or false', (value) => typeof value === 'boolean'));
 const WHOLE_NUMBER = numeric('a whole number below 2^53', Number.isSafeInteger);
 const COUNT = optional(numeric('a whole number from 0 on', isCount));
-// Other stores read 0 as "for ever". Here it would delete the key within seconds.
-const TTL = numeric('a whole number of seconds from 1 on', (ttl) => isCount(ttl) && ttl > 0);
+// Other stores read 0 as "for ever". Here it would delete the key at once.
+const KEY_TTL = numeric('a number of seconds above 0', (ttl) => Number.isFinite(ttl) && ttl > 0);
+const LOCK_TTL = numeric('a whole number of seconds from 1 on', (ttl) => isCount(ttl) && ttl > 0);
 // In other libraries, 0 means either no limit or no time at all. `setTimeout` cannot wait for 2^31 ms or longer.
 const TIMEOUT = optional(
   numeric('milliseconds, more than 0 and at most 24 days', (ms) => ms > 0 && ms < 2 ** 31),
@@ -78,11 +79,11 @@ const RANGE_FIELDS: Checks<Api.RangeView> = {
 };
 
 const READ_OPTIONS = options<Api.ReadOptions>(READ_FIELDS);
-const LOCK_OPTIONS = options({ ...CALL_FIELDS, ttl: optional(TTL) });
+const LOCK_OPTIONS = options({ ...CALL_FIELDS, ttl: optional(LOCK_TTL) });
 const WORK_OR_OPTIONS: Check = (value) =>
   typeof value === 'function' ? null : LOCK_OPTIONS(value);
 const LOCK = optional(is('a lock', (lock) => isObject(lock) && isObject(lock['isOwner'])));
-const MODIFY_FIELDS = { ttl: optional(TTL), lease: optional(LEASE), lock: LOCK };
+const MODIFY_FIELDS = { ttl: optional(KEY_TTL), lease: optional(LEASE), lock: LOCK };
 const MODIFY_OPTIONS = options<Api.ModifyOptions>({ ...WRITE_FIELDS, ...MODIFY_FIELDS });
 
 const SELECTOR_FIELDS = {
@@ -224,7 +225,7 @@ export const KEYSPACE_SIGNATURES = {
   increment: { key: DATA, by: optional(WHOLE_NUMBER), options: MODIFY_OPTIONS },
   expire: {
     key: DATA,
-    ttl: TTL,
+    ttl: KEY_TTL,
     options: options<Api.GuardedOptions>({ ...WRITE_FIELDS, lock: LOCK }),
   },
   timeToLive: { key: DATA, options: options<Api.CallOptions>(CALL_FIELDS) },

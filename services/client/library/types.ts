@@ -95,7 +95,7 @@ export interface GuardedOptions extends WriteOptions {
 
 /** With neither `ttl` nor `lease`, `put` makes the key permanent. All other writes keep its lease, and so its remaining time. */
 export interface ModifyOptions extends GuardedOptions {
-  /** Deletes the key after this many seconds (at least 1). `increment` sets it only if the key does not expire yet. */
+  /** Deletes the key after this many seconds, such as 2.5. `increment` sets it only if the key does not expire yet. */
   readonly ttl?: number | undefined;
   /** Attaches the key to this lease: the key is deleted when the lease ends. */
   readonly lease?: LeaseId | undefined;
@@ -259,8 +259,10 @@ export interface Pair {
   readonly modRevision: number;
   /** The number of changes since the key was created; 1 for a new key. */
   readonly version: number;
-  /** The lease of the key, or 0 if it has none. */
+  /** The lease of the key, or 0 if it is permanent. With a `ttl`, this id stands for the deadline. */
   readonly lease: LeaseId;
+  /** When the key's `ttl` ends, by the leader's clock. It is null without a `ttl`, and for a `ttl` in front of etcd. */
+  readonly expiresAt: Date | null;
   /** Parses the value. Throws a `SyntaxError` that names the key. */
   json(): unknown;
   /** The same as `value.toString()`. */

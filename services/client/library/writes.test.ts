@@ -65,7 +65,7 @@ describe.each(CASES)('$name, ttl: $hasTtl, lock: $hasLock, in $prefix', (row) =>
     await lock?.release();
     const keeps = name === 'increment' || (!hasTtl && ['cas', 'update'].includes(name));
     expect(await stateOf(key)).toEqual(keeps ? written(900) : WRITTEN);
-    expect(await observer.lease.list()).toHaveLength(keeps || hasTtl ? 1 : 0);
+    expect(await observer.lease.list()).toEqual([]);
   });
 
   if (hasLock) {

@@ -106,6 +106,7 @@ export interface Part {
 
 export class LongRanges {
   readonly #unsentBytes: (connection: ConnectionId) => number;
+  readonly #wallClockMs: () => number | undefined;
   readonly #memory: ClientMemory;
   readonly #keysPerPartMax: number | undefined;
   /** The queues, in the order of their turns. */
@@ -124,7 +125,9 @@ export class LongRanges {
     memory = new ClientMemory(Infinity),
     keysPerPartMax?: number,
     pauseMs = 0,
+    wallClockMs = (): number | undefined => undefined,
   ) {
+    this.#wallClockMs = wallClockMs;
     this.#pauseMs = pauseMs;
     this.#unsentBytes = unsentBytes;
     this.#memory = memory;
@@ -264,7 +267,9 @@ export class LongRanges {
     const { operation } = read;
     const cursor = catchError(() => {
       if (operation.kind === 'range') return store.beginRange(operation);
-      return operation.kind === 'txn' ? store.beginTxn(operation) : store.beginDatabase();
+      return operation.kind === 'txn'
+        ? store.beginTxn(operation)
+        : store.beginDatabase(this.#wallClockMs());
     });
     // Only a refusal or a crash has a `kind`.
     if ('kind' in cursor) {

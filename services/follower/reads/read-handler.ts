@@ -83,6 +83,7 @@ export class ReadHandler {
       replies.open.memory,
       config.partKeys,
       config.partPauseMs,
+      () => ports.wallClockMs?.(),
     );
     const bufferUsage = (connection: ConnectionId): number =>
       unread(connection) / replies.unreadBytesMax;
@@ -342,10 +343,13 @@ export class ReadHandler {
     }
     const user = store.auth.enabled ? findUser(read.caller, store.auth, this.#ports) : undefined;
     const deadlines = duties?.leaseDeadlines(this.#rules.mayRenewLease, now) ?? null;
+    const wallClockMs = this.#ports.wallClockMs?.();
     const audit = (): void => this.#audit(read, null, store);
     // An entry of an earlier term that a new leader has not applied yet may end a lease. null means "retry later".
     const answer =
-      duties && !caughtUp ? null : store.answer(query, { user, deadlines, cluster, audit });
+      duties && !caughtUp
+        ? null
+        : store.answer(query, { user, deadlines, cluster, audit, wallClockMs });
     if (answer === null) {
       this.#postponed.push(read);
     } else if ('kind' in answer) this.#refuse(read, answer, store);

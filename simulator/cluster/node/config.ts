@@ -90,7 +90,6 @@ export function replicaConfigOf(
       },
       sessionTimeoutMs: plan.sessionTimeoutMs,
       // The simulated keys live for only a few seconds.
-      leaseClockIntervalMs: 300,
       ...(plan.hasUsers === true && { loginTimeoutMs: LOGIN_TIMEOUT_MS }),
     },
     diskStallMs: plan.electionTimeoutMsMin,

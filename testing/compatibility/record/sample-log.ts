@@ -19,6 +19,8 @@ import { applyEntry, PASSWORD } from '../fixtures.js';
 const RANDOM_COMMANDS = 300;
 /** No lease may end while a test runs. */
 const TTL_SECONDS = 86_400;
+/** A deadline is a date, and the fixtures of a release stay for ever. This is 285 years. */
+const KEY_TTL_MS = 9e12;
 const ALL_BYTES = String.fromCharCode(...Array(256).keys());
 
 const put = (key: string, value: string, lease: LeaseId = 0): Put => ({
@@ -220,7 +222,7 @@ export class SampleLog {
         key: `${prefix}hits`,
         value: null,
         add: -7,
-        ttl: TTL_SECONDS,
+        ttlMs: KEY_TTL_MS,
         lease: 0,
         compares: [],
       },
@@ -228,7 +230,7 @@ export class SampleLog {
         kind: 'modify',
         key: `${prefix}hits`,
         value: 'its comparison fails',
-        ttl: 0,
+        ttlMs: 0,
         lease,
         compares: [
           { key: `${prefix}hits`, end: null, target: 'version', result: 'equal', number: 0 },
@@ -236,6 +238,19 @@ export class SampleLog {
       },
     ];
     for (const operation of operations) this.#write(operation, session);
-    this.#add({ kind: 'lease-clock', ms: 1_000 * (part + 1) });
+    this.#write({
+      kind: 'modify',
+      key: `${prefix}token`,
+      value: 'ends',
+      ttlMs: 1,
+      lease: 0,
+      compares: [],
+    });
+    this.#add({
+      kind: 'expire-keys',
+      timeMs: this.#startMs + this.#nextIndex,
+      keysMax: 9,
+      bytesMax: 999,
+    });
   }
 }

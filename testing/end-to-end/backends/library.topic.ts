@@ -1,5 +1,6 @@
 /** Keys, watches, leases, locks and retries of the library. Each test has its own keys. */
 import { onBothBackends, openRelay } from '../etcd-fixture.js';
+import { until } from '../fixture.js';
 import { takeChanges } from './changes.js';
 
 describe('the library', () =>
@@ -121,6 +122,22 @@ describe('the library', () =>
       await client.delete('watched');
       const changes = await takeChanges(watch, 31);
       expect(changes.map(({ previous }) => previous?.text)).toEqual([undefined, ...values]);
+    });
+
+    test('a key has time left until it expires, and undo takes a wrong ttl back', async () => {
+      const { connect, relevo } = await sharedBackend();
+      const client = await connect();
+      await client.put('short', 'permanent');
+      const { revision } = await client.put('short', 'wrong', { ttl: 0.5 });
+      await until('the key has expired', async () => {
+        const seconds = await client.timeToLive('short');
+        expect(seconds).not.toBe(0);
+        return seconds === null;
+      });
+      expect(await relevo('undo', 'short', '--rev', String(revision), '--yes')).toMatchObject({
+        status: 0,
+      });
+      expect(await client.get('short')).toMatchObject({ text: 'permanent', lease: 0 });
     });
 
     test('a lease is listed, renewed and revoked with its keys', async () => {

@@ -2,7 +2,7 @@
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';
-import { FIRST_LEASE, isOwnLease, RECORDS_PREFIX } from '#core/api/reserved.js';
+import { FIRST_LEASE, RECORDS_PREFIX } from '#core/api/reserved.js';
 import { ArchiveClient, ArchiveReport } from '#proto/generated/relevo/v1/admin.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { fileName } from '#services/archiver/layout.js';
@@ -95,7 +95,7 @@ describe('the archive', () => {
 
     // A backup of etcd is its own snapshot, and its leases belong to no key.
     if (!isEtcd) {
-      test('a backup and the archive restore each key that is rewritten all the time, with its time to live', async () => {
+      test('a backup and the archive restore each key that is rewritten all the time, with its deadline', async () => {
         const keys = Array.from({ length: 20 }, (_, at) => `session/${at}`);
         const backup = `${bench.folder}.jsonl`;
         const rewrite = (key: string) => client.put(key, 'expires', { ttl: 500 });
@@ -103,7 +103,7 @@ describe('the archive', () => {
         const stop = new AbortController();
         const writers = keys.map(async (key, at) => {
           while (!stop.signal.aborted) {
-            // Half of the keys also lose their lease again and again.
+            // Half of the keys also lose their deadline again and again.
             if (at % 2 === 0) await client.put(key, 'stays');
             await rewrite(key);
           }
@@ -119,15 +119,9 @@ describe('the archive', () => {
           const pairs = lines.flatMap((line) =>
             line.kind === 'key' && keys.includes(line.pair.key) ? line.pair : [],
           );
-          const ownLeases = lines.flatMap((line) =>
-            line.kind === 'lease' && isOwnLease(line.lease.lease) ? line.lease : [],
-          );
-          const expiring = pairs.filter(({ value }) => value === 'expires');
+          const original = await client.range({ prefix: 'session/' }, { revision });
           expect(pairs).toHaveLength(keys.length);
-          expect(ownLeases.map(({ lease }) => lease).sort()).toEqual(
-            expiring.map(({ lease }) => lease).sort(),
-          );
-          expect(new Set(ownLeases.map(({ ttl }) => ttl))).toEqual(new Set([500]));
+          expect(pairs.map(({ lease }) => lease)).toEqual(original.pairs.map(({ lease }) => lease));
         }
       });
     }

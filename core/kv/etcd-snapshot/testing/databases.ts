@@ -34,8 +34,13 @@ export function movedStore(database: Uint8Array, runLength?: number): Store {
 }
 
 /** `between` runs after each slice. */
-export function exported(store: Store, units?: number, between?: () => void): Uint8Array {
-  const cursor = store.beginDatabase();
+export function exported(
+  store: Store,
+  units?: number,
+  between?: () => void,
+  wallClockMs?: number,
+): Uint8Array {
+  const cursor = store.beginDatabase(wallClockMs);
   if ('kind' in cursor) throw new Error(cursor.message);
   const parts: Uint8Array[] = [];
   while (cursor.isOpen) {

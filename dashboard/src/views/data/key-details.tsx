@@ -13,6 +13,7 @@ import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
 import { Icon } from '../widgets/icon.js';
 import { DeleteKey } from './deletion.js';
 import { Editor } from './editor.js';
+import { deadlineOf, isDeadline } from '#core/api/reserved.js';
 import { LeaseTime } from './lists.js';
 import { ErrorNotice } from './login.js';
 import { Value } from './value.js';
@@ -145,7 +146,13 @@ function Metadata({ pair, etcd }: { pair: Pair; etcd: Etcd | undefined }) {
       ))}
       {pair.lease !== NO_LEASE && etcd && (
         <div>
-          <dt>{t('lease {id}', { id: hexId(pair.lease) })}</dt>
+          <dt>
+            {isDeadline(BigInt(pair.lease))
+              ? t('expires {date}', {
+                  date: new Date(deadlineOf(BigInt(pair.lease))).toLocaleString(),
+                })
+              : t('lease {id}', { id: hexId(pair.lease) })}
+          </dt>
           <dd>
             <LeaseTime key={pair.lease} etcd={etcd} id={pair.lease} everyMs={1_000} />
           </dd>

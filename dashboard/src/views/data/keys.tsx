@@ -224,7 +224,7 @@ function KeyRow({ pair, name, style = {} }: { pair: Pair; name: string; style?: 
       >
         <bdi>{name}</bdi>
         {pair.lease !== NO_LEASE && (
-          <span class="count" title={t('has a lease')}>
+          <span class="count" title={t('expires')}>
             <Icon name="clock" />
           </span>
         )}

@@ -2,6 +2,7 @@
  * The read-only tabs of the data browser: leases, members, users and alarms. The details of a lease or a user cost a
  * request each, so they are read only for the rows in view.
  */
+import { isDeadline } from '#core/api/reserved.js';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { endOfPrefix, formatShortKey, fromText } from '../../data/bytes.js';
@@ -95,6 +96,9 @@ export function LeaseTime({ etcd, id, everyMs }: Props & { id: string; everyMs: 
   if (lease === undefined || error !== null)
     return <span class="lease">{error === null ? '…' : t('unknown')}</span>;
   if (lease.ttl < 0) return <span class="lease">{t('ended')}</span>;
+  // A deadline does not tell how long the whole time was.
+  if (isDeadline(BigInt(id)))
+    return <span class="lease">{t('in {left}', { left: formatSeconds(lease.ttl) })}</span>;
   return (
     <span class="lease">
       <progress max={lease.grantedTtl} value={lease.ttl} aria-label={t('time left')} />

@@ -1,17 +1,11 @@
 /** Reads one moment of an archive, for `restore` and `undo`. A moment that the archive lacks is an error. */
-import {
-  fromBytes,
-  isTombstone,
-  keyLine,
-  NO_LEASE,
-  type LeaseId,
-  type Pair,
-} from '#core/kv/index.js';
+import { isGrantedLease } from '#core/api/reserved.js';
+import { fromBytes, isTombstone, keyLine, type LeaseId, type Pair } from '#core/kv/index.js';
 import { describePosition } from '#services/archiver/archive.js';
 import { lifeName } from '#services/archiver/layout.js';
 import { readChangesAfter, readMoment } from '#services/archiver/moments.js';
 import { NEWEST, type KeyConsumer, type SeriesState } from '#services/archiver/series-reader.js';
-import { ttlOfUnlisted } from '#services/archiver/series-writer.js';
+import { UNKNOWN_TTL_SECONDS } from '#services/archiver/series-writer.js';
 import { readIdentity } from '#services/archiver/process/cluster-port.js';
 import { BackupWriter } from '../backup/backup-writer.js';
 import { withScratchFile } from '../backup/plain-file.js';
@@ -40,14 +34,14 @@ export function withArchivedBackup<Result>(
       },
       add({ line, lease }) {
         writer.addLines([line.toString()]);
-        if (lease !== NO_LEASE) usedLeases.add(lease);
+        if (isGrantedLease(lease)) usedLeases.add(lease);
       },
     });
     if (hadAuth && !auth.enabled)
       invocation.print.note(
         'Authentication is OFF in this state, but it was on earlier. If you did not turn it off, restore an earlier revision.',
       );
-    const leases = new Map([...usedLeases].map((id) => [id, ttls.get(id) ?? ttlOfUnlisted(id)]));
+    const leases = new Map([...usedLeases].map((id) => [id, ttls.get(id) ?? UNKNOWN_TTL_SECONDS]));
     writer.addTables({ leases, auth });
     writer.end(writer.keys);
     return use(path);

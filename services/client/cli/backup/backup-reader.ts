@@ -32,7 +32,7 @@ export class BackupReader {
    * the restored state except for its keys: the revision, the counts, the leases and the users.
    */
   check(): RestorePlan {
-    const check = new BackupCheck();
+    const check = new BackupCheck(Date.now());
     const reader = backupReader(check);
     for (const chunk of this.#readChunks('checked')) reader.feed(chunk);
     this.#finishPass(reader);

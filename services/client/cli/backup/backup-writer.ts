@@ -1,14 +1,8 @@
 /** Writes a backup to a file or to standard output, for `relevo backup` and `relevo recover`. */
 import { createHash } from 'node:crypto';
 import type { AtomicFile } from '#runtime/lifecycle/atomic-file.js';
-import {
-  backupHead,
-  tableLines,
-  keyLine,
-  NO_LEASE,
-  type BackupTables,
-  type Pair,
-} from '#core/kv/index.js';
+import { isGrantedLease } from '#core/api/reserved.js';
+import { backupHead, tableLines, keyLine, type BackupTables, type Pair } from '#core/kv/index.js';
 import { backupWriter, type LineFileWriter } from '#core/storage/index.js';
 import { UsageError } from '../exit-code.js';
 import type { Output } from '../environment.js';
@@ -83,7 +77,7 @@ export class BackupWriter {
   }
 
   add(pairs: readonly Pair[]): void {
-    this.hasLeases ||= pairs.some(({ lease }) => lease !== NO_LEASE);
+    this.hasLeases ||= pairs.some(({ lease }) => isGrantedLease(lease));
     this.addLines(pairs.map(keyLine));
   }
 

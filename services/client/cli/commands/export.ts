@@ -79,7 +79,7 @@ async function printText({ print, cli }: Invocation, pages: AsyncIterable<Page>)
   text.addAscii(`${EXPORT_HEADER}\n`);
   let leased = 0;
   for await (const { pairs } of pages) {
-    for (const { key, value, lease } of pairs) text.addLine(key, value, lease !== NO_LEASE);
+    for (const { key, value, lease } of pairs) text.addLine(key, value, lease);
     leased += pairs.filter(({ lease }) => lease !== NO_LEASE).length;
     const lines = Buffer.from(text.take());
     print.bytes(cli.stdout.needsAscii === true ? escapeNonAscii(lines) : lines);

@@ -12,6 +12,7 @@ import {
 } from '../moment.js';
 import type { Command } from '../command.js';
 import { formatSource, pairJson, reportMissing } from '../output/results.js';
+import { describeTimesLeft } from '../output/time-left.js';
 
 export const get: Command<[string], { rev?: Moment; minRev?: Moment }> = {
   name: 'get',
@@ -39,7 +40,15 @@ export const get: Command<[string], { rev?: Moment; minRev?: Moment }> = {
     if (pair === null) return reportMissing(invocation, argument, metadata);
     if (invocation.print.isJson)
       invocation.print.json({ found: true, ...pairJson(pair), ...metadata });
-    else reportValue(invocation, pair, await formatSource(invocation, metadata));
+    else {
+      // An old version has no remaining time.
+      const times = await describeTimesLeft(
+        invocation,
+        rev === NEWEST_REVISION ? [pair.lease] : [],
+      );
+      const details = [...times.values()].map((time) => `expires in ${time}`);
+      reportValue(invocation, pair, await formatSource(invocation, metadata, ...details));
+    }
     return ExitCode.ok;
   },
 };

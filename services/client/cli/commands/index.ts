@@ -11,6 +11,7 @@ import { cluster } from './cluster.js';
 import { completionCommand } from './completion.js';
 import { del } from './del.js';
 import { doctor } from './doctor.js';
+import { expire } from './expire.js';
 import { exportKeys } from './export.js';
 import { files } from './files.js';
 import { get } from './get.js';
@@ -72,6 +73,7 @@ export const GROUPS: readonly CommandGroup[] = [
       [ls, '', 'list the keys and values'],
       [cas, 'city Rome Oslo', 'write only if the key has the old value'],
       [incr, 'visits', 'add 1, or another number, to a counter'],
+      [expire, 'city 5m', 'delete a key after a time'],
       [watch, 'app/', 'show each change of the keys with a prefix'],
       [lease, 'grant 30', 'manage leases, which delete keys after a time'],
       [lock, 'backup', 'wait for a lock, and hold it'],

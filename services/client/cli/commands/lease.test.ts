@@ -24,22 +24,6 @@ test('a lease is granted, gets keys, is shown, and deletes them', async () => {
   expect(await world.run('get', 'a')).toMatchObject({ exit: 1 });
 });
 
-test('a key with a time to live has a lease of its own, which cas and incr keep', async () => {
-  await world.run('set', 'a', '1', '--ttl', '9s');
-  await world.run('cas', 'a', '1', '2', '--ttl', '30s');
-  await world.run('cas', 'a', '2', '3');
-  expect(await world.run('incr', 'a', '-5', '--ttl', '1h')).toMatchObject({ exit: 0, out: '-2\n' });
-  const { lease } = JSON.parse((await world.run('get', 'a', '-o', 'ndjson')).out) as {
-    lease: number;
-  };
-  const shown = await world.run('lease', 'timetolive', String(lease), '--keys', '-o', 'ndjson');
-  expect(JSON.parse(shown.out)).toMatchObject({
-    found: true,
-    grantedTtl: 30,
-    keys: [{ key: 'a' }],
-  });
-});
-
 test.each(['9223372036854775807', '-9223372036854775808'])(
   'the id %s keeps all its digits',
   async (id) => {
@@ -69,7 +53,7 @@ test.each([
   [['lease', 'revoke', '9223372036854775808'], 2, 'is not a lease id'],
   [['lease', 'renew', '5'], 2, 'use grant TIME, revoke ID, keep-alive ID, timetolive ID, list'],
   [['incr', 'a', '1.5'], 2, 'is not a whole number'],
-  [['set', 'a', '1', '--ttl', '10ms'], 2, 'such as 30s'],
+  [['lease', 'grant', '10ms'], 2, 'such as 30s'],
   [['set', 'a', '1', '--ttl', '10s', '--lease', '5'], 2, 'cannot be combined with --lease'],
 ])('%j is answered with what is wrong', async (words, exit, why) => {
   const result = await world.run(...words);

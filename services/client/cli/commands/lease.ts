@@ -4,7 +4,7 @@ import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
-import { parseLeaseId, parseSeconds } from '../option-values.js';
+import { parseArgument, parseLeaseId, parseSeconds } from '../option-values.js';
 import { withSubcommands, type Actions } from '../subcommands.js';
 import { formatSource, reportWritten } from '../output/results.js';
 
@@ -66,7 +66,7 @@ async function runAction(
 }
 
 async function grant(invocation: Invocation, argument: string, { id }: Options): Promise<ExitCode> {
-  const ttl = parseTtl(argument);
+  const ttl = parseArgument(parseSeconds, argument);
   const client = await invocation.client();
   const granted = await client.lease.grant(ttl, {
     ...invocation.writeOptions(),
@@ -150,14 +150,6 @@ function reportMissingLease({ print }: Invocation, id: LeaseId): ExitCode {
   if (print.isJson) print.json({ found: false, lease: id });
   else print.note(`no such lease: ${id}; it has expired or was revoked`);
   return ExitCode.negative;
-}
-
-function parseTtl(argument: string): number {
-  try {
-    return parseSeconds(argument);
-  } catch (error) {
-    throw new UsageError(`"${argument}": ${(error as Error).message}`);
-  }
 }
 
 function parseId(argument: string): LeaseId {

@@ -1,5 +1,6 @@
 /** `relevo ls` lists the keys with a prefix. It reads all pages at the same revision, so the list is consistent. */
 import { Option } from 'commander';
+import { NO_LEASE } from '#core/kv/index.js';
 import type { Pair, RangeOptions } from '../../index.js';
 import { formatBytes } from '../output/bytes.js';
 import { NO_LIMIT, readLevel, readPages, type Folder } from '../pages.js';
@@ -7,6 +8,7 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
 import { formatSource, pairJson } from '../output/results.js';
+import { describeTimesLeft } from '../output/time-left.js';
 import { momentOption, NEWEST_REVISION, resolveMoment, type Moment } from '../moment.js';
 import { parseWholeNumber } from '../option-values.js';
 import type { Command } from '../command.js';
@@ -25,6 +27,7 @@ interface ListOptions {
 
 type Row = Pair | Folder;
 const isFolder = (row: Row): row is Folder => 'count' in row;
+const leaseOf = (row: Row) => (isFolder(row) ? NO_LEASE : row.lease);
 
 export const ls: Command<[string?], ListOptions> = {
   name: 'ls',
@@ -97,7 +100,7 @@ async function reportPairs(
     else if (print.format === 'raw')
       for (const pair of pairs) reportRaw(invocation, pair, keysOnly);
     else if (keysOnly) for (const pair of pairs) print.line(formatBytes(pair.key));
-    else if (pairs.length > 0) print.table(COLUMNS, pairs.map(tableRow));
+    else if (pairs.length > 0) await reportTable(invocation, pairs, range);
     if (page.more) await invocation.cli.stdout.flush?.();
   }
   if (print.format === 'json') print.json({ revision, count, pairs: collected.map(asJson) });
@@ -105,6 +108,21 @@ async function reportPairs(
     const source = await formatSource(invocation, { servedBy: [...nodes] });
     print.line(print.colors.dim(formatTotal(listed, count, revision) + source));
   }
+}
+
+/** The table has one more column if a key expires. An old version has no remaining time. */
+async function reportTable(
+  invocation: Invocation,
+  rows: readonly Row[],
+  { revision }: RangeOptions,
+): Promise<void> {
+  const times = await describeTimesLeft(
+    invocation,
+    revision === NEWEST_REVISION ? rows.map(leaseOf) : [],
+  );
+  const withTime = (row: Row) => [...tableRow(row), times.get(leaseOf(row)) ?? '-'];
+  if (times.size === 0) invocation.print.table(COLUMNS, rows.map(tableRow));
+  else invocation.print.table([...COLUMNS, 'EXPIRES IN'], rows.map(withTime));
 }
 
 function rowJson(row: Row, keysOnly: boolean): object {

@@ -96,6 +96,7 @@ export const restore: Command<[string, string?], RestoreOptions> = {
 interface RestoreResult extends BackupTables {
   readonly clusterId: string;
   readonly keys: number;
+  readonly dueKeys: number;
   readonly revision: number;
   readonly keepsRevisions: boolean;
 }
@@ -152,22 +153,27 @@ function restoreEtcdSnapshot(
   const clusterId = write(etcdSnapshot.lines(state, keepsRevisions));
   for (const note of listOmissions(state, keepsRevisions, config)) invocation.print.note(note);
   const { revision, leases, auth, counts } = state;
-  return { clusterId, keys: counts.keys, revision, leases, auth, keepsRevisions };
+  const dueKeys = state.countDueKeys(Date.now());
+  return { clusterId, keys: counts.keys, dueKeys, revision, leases, auth, keepsRevisions };
 }
 
 function printResult({ print }: Invocation, config: NodeConfig, result: RestoreResult): void {
-  const { clusterId, keys, revision, keepsRevisions } = result;
+  const { clusterId, keys, dueKeys, revision, keepsRevisions } = result;
   const directory = config.dataDirectory;
   const leases = result.leases.size;
   const users = result.auth.tables.users.size;
   if (print.isJson) {
-    print.json({ directory, clusterId, keys, revision, leases, users, keepsRevisions });
+    print.json({ directory, clusterId, keys, dueKeys, revision, leases, users, keepsRevisions });
     return;
   }
   print.line(
     `${directory}: created for ${config.name} (node ${config.nodeId}) of cluster ${clusterId}, with ` +
       `${keys} keys of revision ${revision}; ${keepsRevisions ? 'the revisions continue from there' : 'new revisions will be much higher'}`,
   );
+  if (dueKeys > 0)
+    print.line(
+      `the time to live has ended for ${dueKeys} of these keys; the cluster deletes such keys when it starts`,
+    );
   if (leases + users > 0) {
     print.line(
       `it has ${leases} leases and ${users} users; authentication is ${result.auth.enabled ? 'on' : 'off'}`,

@@ -303,8 +303,9 @@ test.each(['undo --since 3', 'undo --since 5', 'import - --prune'])(
 
 test('a key that got a lease by mistake comes back after the lease has ended', async () => {
   await write('a=1');
-  await client.put('a', '2', { ttl: 60 });
-  await client.lease.revoke((await client.get('a'))?.lease ?? 0);
+  const { lease } = await client.lease.grant(60);
+  await client.put('a', '2', { lease });
+  await client.lease.revoke(lease);
   await run('undo --rev 3 --yes');
   expect(await state()).toBe('a=1');
 });

@@ -16,7 +16,7 @@ test('each byte of any key and value survives its line', () => {
   fc.assert(
     fc.property(bytes(1), bytes(0), (key, value) => {
       const text = new ReadableBytes();
-      text.addLine(key, value, false);
+      text.addLine(key, value, 0);
       expect(parseKeyText(Buffer.from(text.take()), 'f')).toEqual([{ key, value }]);
     }),
     { numRuns: sized(2_000) },

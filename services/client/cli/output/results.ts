@@ -85,6 +85,7 @@ export function pairJson(pair: Pair): Record<string, unknown> {
     modRevision: pair.modRevision,
     version: pair.version,
     ...(pair.lease === 0 ? {} : { lease: pair.lease }),
+    ...(pair.expiresAt && { expiresAt: pair.expiresAt.toISOString() }),
   };
 }
 

@@ -47,10 +47,11 @@ export class Modifications {
     throw apiError('cancelled');
   }
 
-  /** Returns null if somebody has changed the key since it was read. */
+  /** Returns null if somebody has changed the key since it was read, or if the new lease has ended in a stall. */
   async #attempt(request: Request, call: ApiCall): Promise<Response | null> {
     const { api } = this;
-    const { key, add, ttl, compare } = request;
+    const { key, add, compare } = request;
+    const ttl = leaseSecondsOf(request);
     const [current] = needsRead(request) ? (await api.call('Range', { key }, call)).kvs : [];
     const sum = add === undefined ? 0 : addToCounter(key, current?.value, Number(add));
     if (typeof sum !== 'number') throw apiError(sum.code, sum.message);
@@ -79,15 +80,16 @@ export class Modifications {
       // These tell which comparison has failed. The proxy could not rebuild the lost response of a nested transaction.
       failure: compare.map((each) => ({ requestRange: { key: each.key } })),
     };
-    const { header, succeeded, responses } = await api
-      .call('Txn', txn, call)
-      .catch(async (error: unknown) => {
-        // etcd may apply a write that it refuses for lack of space.
-        const failure = toFailure(error);
-        if (failure.outcome === 'refused' && findCode(failure) !== 'no-space')
-          await this.#revokeUnused(granted, call);
-        throw error;
-      });
+    const response = await api.call('Txn', txn, call).catch(async (error: unknown) => {
+      const failure = toFailure(error);
+      if (failure.outcome !== 'refused') throw error;
+      if (granted !== 0 && findCode(failure) === 'lease-not-found') return null;
+      // etcd may apply a write that it refuses for lack of space.
+      if (findCode(failure) !== 'no-space') await this.#revokeUnused(granted, call);
+      throw error;
+    });
+    if (response === null) return null;
+    const { header, succeeded, responses } = response;
     if (succeeded) return { header, succeeded, sum };
     await this.#revokeUnused(granted, call);
     const failedCompare = compare.findIndex(
@@ -103,5 +105,8 @@ export class Modifications {
 }
 
 /** Whether the write depends on the key's number, or keeps its lease. */
-const needsRead = ({ add, ttl, lease }: Request): boolean =>
-  add !== undefined || (ttl === 0 && lease === 0);
+const needsRead = (request: Request): boolean =>
+  request.add !== undefined || (leaseSecondsOf(request) === 0 && request.lease === 0);
+
+/** etcd's leases have whole seconds. */
+const leaseSecondsOf = ({ ttl, ttlMs }: Request): number => ttl + Math.ceil(ttlMs / 1_000);

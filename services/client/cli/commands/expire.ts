@@ -1,0 +1,32 @@
+/** `relevo expire` gives a key a new time to live, and keeps its value. */
+import { hasCode } from '../../index.js';
+import type { Command } from '../command.js';
+import { ExitCode } from '../exit-code.js';
+import { parseArgument, parseKeyTtl } from '../option-values.js';
+import { reportMissing, reportWritten } from '../output/results.js';
+
+export const expire: Command<[string, string]> = {
+  name: 'expire',
+  usage: '<key> <time>',
+  summary: 'delete a key after this time, such as 30s or 5m; exit code 1 if the key does not exist',
+  completes: 'key',
+  failsFast: true,
+  async run(invocation, [keyArgument, time]) {
+    const key = invocation.key(keyArgument);
+    const ttl = parseArgument(parseKeyTtl, time);
+    const client = await invocation.client();
+    const startedMs = invocation.cli.now();
+    try {
+      const { written } = await client.updates.modify(
+        key,
+        {},
+        { ...invocation.writeOptions(), ttl },
+      );
+      await reportWritten(invocation, 'OK', written, startedMs, { ttl });
+      return ExitCode.ok;
+    } catch (error) {
+      if (hasCode(error, 'key-not-found')) return reportMissing(invocation, keyArgument);
+      throw error;
+    }
+  },
+};

@@ -124,6 +124,9 @@ function drawWith(seed: number, overrides: PlanOverrides): Plan {
     ...(overrides.kinds === undefined && drawEtcdClients(random, capacity)),
     ...(overrides.kinds === undefined && { adaptive: random.chance(0.6) }),
     ...(overrides.kinds === undefined && { hasEpochs: true }),
+    ...(overrides.kinds === undefined && {
+      wallClockErrorMsMax: random.pick([0, 200, 3_000, 36_000_000]),
+    }),
     ...fixed,
   };
 }

@@ -47,6 +47,8 @@ export interface Plan {
   readonly batchBytesMax: number;
   /** The clocks run at 1 plus or minus up to this. */
   readonly clockSkewMax: number;
+  /** How far the wall clock of a node may be ahead or behind. Default: 0. */
+  readonly wallClockErrorMsMax?: number;
   readonly snapshotEntries: number;
   readonly snapshotQuietMs: number;
   readonly trailingEntries: number;
@@ -122,6 +124,10 @@ export type Parameters = Omit<Plan, 'seed' | 'nodes' | 'strikes' | 'calls'>;
 /** The kinds of faults in the plan. */
 export function kindsOf(plan: Plan): ReadonlySet<FaultKind> {
   return new Set(plan.strikes.map(({ kind }) => kind));
+}
+
+export function counterClientsOf({ counterClients, leaseHolders }: Plan): number {
+  return counterClients ?? Math.floor(leaseHolders / 2);
 }
 
 export function scaledToFlood({ floodScale = 1 }: Plan, amount: number): number {

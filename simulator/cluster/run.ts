@@ -180,6 +180,7 @@ function live(world: World): void {
   if (!done) throw new NotConverged(standing(world));
   mustDeliver(world, AFTER_FAULTS_MS);
   mustExpire(world);
+  passDeadlines(world);
   for (const client of world.clients) client.calling = true;
   mustServe(world);
   if (watchers.length + world.streamWatchers.length > 0) {
@@ -258,6 +259,14 @@ function mustExpire(world: World): void {
     'lease',
     'there are leases that nobody keeps alive, and they do not end',
   );
+}
+
+/** Lets the last times to live end, so that `KeyDeadlines` checks them. A wrong clock may have set some far ahead. */
+function passDeadlines(world: World): void {
+  const clockMs = Math.min(...world.nodes.map(({ wallClock }) => wallClock.ms));
+  const isDone = (): boolean => world.keyDeadlines?.hasDueBy(clockMs + EXPIRED_WITHIN_MS) !== true;
+  if (isDone() || runUntil(world, isDone)) return;
+  throw new PropertyBroken('deadline', 'there are due keys, and they do not end');
 }
 
 /**

@@ -34,6 +34,7 @@ const SIMPLER: readonly Partial<Plan>[] = [
   { duplicateChance: 0 },
   { strayChance: 0 },
   { clockSkewMax: 0 },
+  { wallClockErrorMsMax: 0 },
   { chunkMs: 0 },
   { proxies: 1 },
   { clients: 1 },

@@ -1,4 +1,5 @@
 /** The production state machines that run in the simulated world, and their types. All of them are pure. */
+import type { WallClock } from './node/wall-clock.js';
 import { ClientSession } from '#services/client/session/session.js';
 import type { ReplicaRules } from '#services/node/replica.js';
 import type { IdentityRules } from '#services/proxy/cluster-identity.js';
@@ -27,8 +28,13 @@ export { ONCE, SESSION_DEFAULTS } from '#services/client/session/session.js';
 export interface WorldRules extends ReplicaRules {
   /** Rules of the core for single nodes, instead of `raft`. A rule that one node breaks may affect the others. */
   readonly raftOf?: (node: number) => NonNullable<ReplicaRules['raft']>;
-  /** Rules of the data that replace those of `state` on single nodes, by the capacity of the node. */
-  readonly stateOf?: (capacity: number) => Partial<NonNullable<ReplicaRules['state']>>;
+  /** Rules of the data that replace those of `state` on single nodes, by the capacity or the clock of the node. */
+  readonly stateOf?: (
+    capacity: number,
+    clock: WallClock,
+  ) => Partial<NonNullable<ReplicaRules['state']>>;
+  /** Rules that depend on the clock of the node, instead of `node`. */
+  readonly nodeOf?: (clock: WallClock) => NonNullable<ReplicaRules['node']>;
   readonly router?: ConstructorParameters<typeof Router>[2];
   readonly identity?: IdentityRules;
   readonly session?: ConstructorParameters<typeof ClientSession>[2];

@@ -4,12 +4,13 @@
  */
 import type { NodeId } from '#core/raft/index.js';
 import { SimulatedClient, type ClientObserver } from './clients/client.js';
-import { kindsOf, ownRandom } from './plan.js';
+import { counterClientsOf, kindsOf, ownRandom } from './plan.js';
 import { Candidates, makeApiClients, StreamWatcher, type ApiClient } from './etcd-api/index.js';
 import { Flooder } from './clients/flooder.js';
 import { Faults } from './faults/faults.js';
 import type { FaultEvent } from './faults/fault-context.js';
 import { Invariants, type InvariantsOptions } from './invariants/index.js';
+import { KeyDeadlines } from './invariants/key-deadlines.js';
 import { LeaseTerms } from './invariants/lease-terms.js';
 import { CounterClient } from './clients/counter-client.js';
 import { LeaseHolder } from './clients/lease-holder.js';
@@ -60,6 +61,8 @@ export class World extends Simulation<WorldEvent> {
     this.count(what);
   });
   private readonly leaseTerms: LeaseTerms;
+  /** It is null if no client writes keys with a time to live. */
+  readonly keyDeadlines = counterClientsOf(this.plan) > 0 ? new KeyDeadlines(this.reference) : null;
   readonly invariants: Invariants;
   readonly faults: Faults;
   readonly losses: Losses;
@@ -90,6 +93,7 @@ export class World extends Simulation<WorldEvent> {
       { voters, learners: [] },
       (entry) => {
         this.reference.committed(entry);
+        this.keyDeadlines?.committed(entry);
         this.leaseTerms.committed(entry, this.now);
       },
       {
@@ -286,12 +290,15 @@ export class World extends Simulation<WorldEvent> {
   private makeLeaseHolders(): (LeaseHolder | CounterClient)[] {
     const { allNodes, proxies, clients, leaseTerms } = this;
     const first = allNodes.length + proxies.length + clients.length + 1;
-    const { leaseHolders, counterClients = Math.floor(leaseHolders / 2) } = this.plan;
-    return Array.from({ length: leaseHolders + counterClients }, (_, at) => {
+    const { leaseHolders } = this.plan;
+    return Array.from({ length: leaseHolders + counterClientsOf(this.plan) }, (_, at) => {
       // Some connect directly to the nodes.
       const endpoints = at % 2 === 0 ? proxies : this.random.shuffle([...allNodes]);
-      const Holder = at < leaseHolders ? LeaseHolder : CounterClient;
-      const holder = new Holder(this, first + at, `holder${String(at + 1)}`, endpoints, leaseTerms);
+      const name = `holder${String(at + 1)}`;
+      const holder =
+        at < leaseHolders
+          ? new LeaseHolder(this, first + at, name, endpoints, leaseTerms)
+          : new CounterClient(this, first + at, name, 1, endpoints);
       this.put(holder);
       return holder;
     });

@@ -8,19 +8,18 @@ import { encodeRequest } from '#services/client/session/encoded-request.js';
 import type { Settlement } from '#services/client/session/session-types.js';
 import { ClientProcess } from './client-process.js';
 import { PropertyBroken } from '../invariants/broken.js';
-import type { LeaseTerms } from '../invariants/lease-terms.js';
-import type { Environment, Process, Timer } from '../process.js';
+import type { Timer } from '../process.js';
 
 /** `put` and `cas` also raise the counter by one. */
 const KINDS = ['increment', 'increment', 'increment', 'put', 'cas', 'renew'] as const;
-/** In seconds. With 0, the key keeps its time. */
-const TTLS = [0, 0, 1, 2, 3];
+/** With 0, the key keeps its time. */
+const TTLS_MS = [0, 0, 250, 1_000, 2_500];
 /** Some calls come this close to the end of the key, in ms. */
 const NEAR_MS = 100;
 
 interface Call {
   readonly kind: (typeof KINDS)[number];
-  readonly ttl: number;
+  readonly ttlMs: number;
   readonly sentAt: number;
 }
 
@@ -30,19 +29,9 @@ export class CounterClient extends ClientProcess {
   private keyNumber = 0;
   /** It is 0 while the key does not exist. */
   private count = 0;
-  /** The key must exist until this time. It is Infinity if the key has no time to live. */
+  /** With correct clocks, the key must exist until this time. It is Infinity without a time to live. */
   private aliveUntil = Infinity;
   private pending: Call | null = null;
-
-  constructor(
-    world: Environment,
-    number: number,
-    name: string,
-    endpoints: readonly Process[],
-    private readonly terms: LeaseTerms,
-  ) {
-    super(world, number, name, 1, endpoints);
-  }
 
   get busy(): boolean {
     return this.pending !== null;
@@ -62,14 +51,14 @@ export class CounterClient extends ClientProcess {
     const { key, count, random } = this;
     const kind = count === 0 ? 'increment' : random.pick(KINDS);
     // The answer to a put does not tell whether the key was gone, so a put always sets a new time.
-    const ttl = Math.max(random.pick(TTLS), kind === 'put' ? 1 : 0);
+    const ttlMs = Math.max(random.pick(TTLS_MS), kind === 'put' ? 500 : 0);
     const value = String(count + 1);
     const compare = [{ key, target: CompareTarget.VALUE, value: String(count) }];
     const change = { increment: { add: 1 }, put: { value }, cas: { value, compare }, renew: {} }[
       kind
     ];
-    this.pending = { kind, ttl, sentAt: this.world.now };
-    this.send(encodeRequest('Modify', { key, ttl, ...change }));
+    this.pending = { kind, ttlMs, sentAt: this.world.now };
+    this.send(encodeRequest('Modify', { key, ttlMs, ...change }));
   }
 
   protected settle(_callId: number, settlement: Settlement): void {
@@ -78,15 +67,18 @@ export class CounterClient extends ClientProcess {
     this.pending = null;
     this.world.count(`counter ${call.kind} ${settlement.outcome}`);
     if (settlement.outcome === 'ok') this.check(call, decode(ModifyResponse, settlement.payload));
-    else if (settlement.code === 'key-not-found') this.expired();
-    else if (settlement.outcome === 'unknown') {
+    else if (settlement.code === 'key-not-found') {
+      this.expired();
+      // The key is due, but may still wait for its deletion.
+      this.keyNumber += 1;
+    } else if (settlement.outcome === 'unknown') {
       this.keyNumber += 1;
       [this.count, this.aliveUntil] = [0, Infinity];
     }
     this.wait();
   }
 
-  private check({ kind, ttl, sentAt }: Call, { succeeded, sum }: ModifyResponse): void {
+  private check({ kind, ttlMs, sentAt }: Call, { succeeded, sum }: ModifyResponse): void {
     if (!succeeded || (kind === 'increment' && sum === 1 && this.count > 0)) this.expired();
     if (!succeeded) return;
     if (kind !== 'renew') this.count += 1;
@@ -95,12 +87,14 @@ export class CounterClient extends ClientProcess {
         'counter',
         `an increment of ${this.key} gave ${sum}, and not ${this.count}`,
       );
-    if (ttl > 0 && (kind !== 'increment' || this.aliveUntil === Infinity))
-      this.aliveUntil = this.terms.promisedUntil(ttl * 1_000, sentAt);
+    if (ttlMs > 0 && (kind !== 'increment' || this.aliveUntil === Infinity))
+      this.aliveUntil = Math.floor(sentAt) + ttlMs;
   }
 
   private expired(): void {
-    const earlyMs = this.aliveUntil - this.world.now;
+    // One clock may have been behind at the write, and another one ahead now.
+    const { wallClockErrorMsMax = 0 } = this.world.plan;
+    const earlyMs = this.aliveUntil - this.world.now - 2 * wallClockErrorMsMax;
     if (earlyMs > 0)
       throw new PropertyBroken(
         'counter',

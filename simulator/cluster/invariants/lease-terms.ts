@@ -15,14 +15,9 @@ export class LeaseTerms {
   /** `clockSkewMax`: the leader's clock may run faster by this share; Infinity: it may leap ahead. */
   constructor(private readonly clockSkewMax: number) {}
 
-  /** Returns the earliest end of a time to live whose request was sent at this time. */
-  promisedUntil(ttlMs: number, sentAt: number): number {
-    return sentAt + ttlMs / (1 + this.clockSkewMax);
-  }
-
   /** The lease was granted or kept alive by a request that was sent at this time. */
   alive(lease: LeaseId, ttlMs: number, sentAt: number): void {
-    const until = this.promisedUntil(ttlMs, sentAt);
+    const until = sentAt + ttlMs / (1 + this.clockSkewMax);
     const endedAt = this.ended.get(lease) ?? Infinity;
     if (endedAt < until) this.broken(lease, endedAt, until);
     this.aliveUntil.set(lease, until);

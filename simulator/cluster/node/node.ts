@@ -17,13 +17,12 @@ import type { Greeting } from './peer-links.js';
 import { NodePeers, type PeersOwner } from './peers.js';
 import { simulatedPasswords } from '../etcd-api/users.js';
 import { PropertyBroken } from '../invariants/index.js';
+import { counterClientsOf } from '../plan.js';
 import { Process } from '../process.js';
 import type { WireMessage, Signal, Environment } from '../process.js';
 import { drawDamage, isSegment, lastNote } from '../faults/rot.js';
 import { ClientMemory } from '#core/memory/client-memory.js';
-
-/** When each world begins, in ms since 1970. */
-const WALL_CLOCK_MS = 1.8e12;
+import { WallClock } from './wall-clock.js';
 
 /** An observer that is called after each event of a node. */
 export interface NodeWatch {
@@ -41,6 +40,7 @@ export interface NodeWatch {
 export class SimulatedNode extends Process implements PeersOwner {
   readonly id: NodeId;
   readonly disk: SimulatedDisk;
+  readonly wallClock = new WallClock(this.world, this.name);
   replica: Replica | null = null;
   /** The node stops by itself, on request or because its disk failed, and must be started again. */
   leaving = false;
@@ -321,11 +321,12 @@ export class SimulatedNode extends Process implements PeersOwner {
     this.identity = recovered.identity;
     for (const remark of recovered.remarks) this.say(`recovery: ${remark}`);
     const { plan } = this.world;
-    const { raftOf, stateOf, ...others } = this.world.rules;
-    const own = stateOf?.(capacityOf(plan, this.id));
+    const { raftOf, stateOf, nodeOf, ...others } = this.world.rules;
+    const own = stateOf?.(capacityOf(plan, this.id), this.wallClock);
     const rules = {
       ...others,
       ...(raftOf && { raft: raftOf(this.id) }),
+      ...(nodeOf && { node: nodeOf(this.wallClock) }),
       ...(own && { state: { ...productionRules, ...others.state, ...own } }),
     };
     const seed = this.random.bits();
@@ -345,9 +346,9 @@ export class SimulatedNode extends Process implements PeersOwner {
       },
       clientMemory: new ClientMemory(clientBytesOf(plan)),
       digest: (token) => token,
-      ...(plan.hasEpochs === true && {
-        secret: () => this.random.bits(),
-        wallClockMs: () => WALL_CLOCK_MS + Math.floor(this.world.now),
+      ...(plan.hasEpochs === true && { secret: () => this.random.bits() }),
+      ...((plan.hasEpochs === true || counterClientsOf(plan) > 0) && {
+        wallClockMs: () => this.wallClock.ms,
       }),
       passwords: simulatedPasswords(this.incarnationName, (ms, result) => {
         this.after(ms, () => this.step({ type: 'password', result }));

@@ -3,6 +3,7 @@ import type { NodeId } from '#core/raft/index.js';
 import { PropertyBroken } from '../invariants/broken.js';
 import { ServedState } from '../invariants/served-state.js';
 import type { Invariants } from '../invariants/index.js';
+import type { KeyDeadlines } from '../invariants/key-deadlines.js';
 import type { Losses } from '../faults/losses.js';
 import type { PeerMessage, Report } from '../state-machines.js';
 import type { NodeWatch, SimulatedNode } from './node.js';
@@ -13,6 +14,7 @@ export interface ObservedWorld {
   readonly now: number;
   readonly plan: { readonly trailingEntries: number };
   readonly invariants: Invariants;
+  readonly keyDeadlines: KeyDeadlines | null;
   readonly views: NodeViews;
   readonly losses: Losses;
   readonly operator: { replace(lost: SimulatedNode): void };
@@ -62,6 +64,7 @@ export class NodeObserver implements NodeWatch {
     }
     const view = this.world.views.of(node);
     if (view === undefined || node.wiped) return;
+    this.world.keyDeadlines?.stepped(view.replica, node.wallClock.ms, this.world.now);
     this.world.invariants.stepped(view);
     this.servedState.stepped(view, node.clock);
     const { revision } = view.replica.store;

@@ -60,6 +60,17 @@ export const MISLED = courseOf(['mislead-leader'], {
 /** Many clients use leases, and leaders change. */
 export const LEASES = courseOf(['crash-leader'], { leaseHolders: 6, diskMsMean: 5 });
 
+/** Keys and leases expire while the wall clocks differ and step. */
+export const WRONG_CLOCKS = courseOf(['crash-leader'], {
+  leaseHolders: 4,
+  counterClients: 4,
+  wallClockErrorMsMax: 1_000,
+  faultsMs: 4_000,
+});
+
+/** Keys expire, and nothing else happens. */
+export const EXPIRING_KEYS = courseOf([], { counterClients: 4 });
+
 /** Many keep-alives meet the end of their lease, which takes long because disks are slow. Nothing else happens. */
 export const LATE_KEEP_ALIVES = courseOf([], { leaseHolders: 8, diskMsMean: 20, faultsMs: 5_000 });
 

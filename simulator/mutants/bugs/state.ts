@@ -1,13 +1,16 @@
 /** Mutants of the replicated state, its sessions and its snapshots: rules 25 to 27, 32 to 35, 39. */
+import { NODE_RULES } from '#services/node/replica.js';
 import type { Mutant } from '../bug.js';
 import {
   courseOf,
   CUT_OFF,
   CUT_OFF_BEHIND_SNAPSHOT,
+  EXPIRING_KEYS,
   LATE_KEEP_ALIVES,
   LEASES,
   RESENT,
   RESTARTS,
+  WRONG_CLOCKS,
 } from './courses.js';
 import { worldRules } from './wrong.js';
 
@@ -110,8 +113,60 @@ export const STATE_BUGS: readonly Mutant[] = [
   },
 ];
 
-/** Leases: core/raft/README.md has no numbers for them. */
+/** Leases and the deadlines of keys: core/raft/README.md has no numbers for them. */
 export const LEASE_BUGS: readonly Mutant[] = [
+  {
+    name: 'expiry-by-own-clock',
+    what: 'Each node deletes the keys that are due by its own wall clock.',
+    rule: 'kv isDue',
+    source: 'Redis, "How Redis replication deals with expires on keys"',
+    symptom: 'equal state',
+    hunt: {
+      by: 'simulator',
+      rules: { stateOf: (_, clock) => ({ isDue: (deadlineMs) => deadlineMs <= clock.ms }) },
+      course: WRONG_CLOCKS,
+    },
+  },
+  {
+    name: 'expiry-in-whole-seconds',
+    what: 'A key ends at the beginning of the second that has its deadline.',
+    rule: 'kv isDue',
+    source: 'Redis, EXPIRE, "Expire accuracy"',
+    symptom: 'before its time',
+    hunt: {
+      by: 'simulator',
+      rules: worldRules({
+        state: { isDue: (deadlineMs, timeMs) => deadlineMs - (deadlineMs % 1_000) <= timeMs },
+      }),
+      course: EXPIRING_KEYS,
+    },
+  },
+  {
+    name: 'expiry-falls-behind',
+    what: 'A key ends two seconds after its deadline.',
+    rule: 'kv isDue',
+    source: 'etcd-io/etcd #12105',
+    symptom: 'after its deadline',
+    hunt: {
+      by: 'simulator',
+      rules: worldRules({ state: { isDue: (deadlineMs, timeMs) => deadlineMs + 2_000 <= timeMs } }),
+      course: EXPIRING_KEYS,
+    },
+  },
+  {
+    name: 'lease-by-wall-clock',
+    what: 'A lease ends at a date, so a leader whose wall clock is ahead ends it early.',
+    rule: 'node leaseTermMs',
+    source: 'Kleppmann, "How to do distributed locking"',
+    symptom: 'before the time that its client was promised',
+    hunt: {
+      by: 'simulator',
+      rules: {
+        nodeOf: (clock) => ({ ...NODE_RULES, leaseTermMs: (ttlMs) => ttlMs - clock.errorMs }),
+      },
+      course: WRONG_CLOCKS,
+    },
+  },
   {
     name: 'old-lease-deadlines',
     what: 'A new leader counts the time from before its election, when it knew of no keep-alive.',

@@ -1,0 +1,108 @@
+/**
+ * A key's deadline is the wall clock of the leader that wrote it, plus its time to live. The key does not end before
+ * that time by the clock of the leader that ends it, and it ends soon after. The check reads the clocks of the hosts,
+ * and does not trust the times in the entries.
+ */
+import { deadlineOf, isDeadline } from '#core/api/reserved.js';
+import { decodeCommand, NO_LEASE, startOf, type HistoryChange } from '#core/kv/index.js';
+import type { Entry } from '#core/raft/index.js';
+import type { ReferenceStore } from '../oracle/index.js';
+import type { Replica } from '../state-machines.js';
+import { PropertyBroken } from './broken.js';
+
+/**
+ * A leader that is frozen, or that cannot commit, deletes nothing. So "soon" is counted in rounds: a round takes at
+ * least `ROUND_MS`, and ends when the leader has applied what it had appended before the round.
+ */
+const ROUND_MS = 100;
+const ROUNDS_MAX = 8;
+
+interface Leader {
+  lastIndex: number;
+  /** The wall clock at which this leader appended each entry that is not committed yet. */
+  readonly appendedAt: Map<number, number>;
+  round: { readonly endsAt: number; readonly index: number; earliestClockMs: number };
+  /** For each due key, the number of whole rounds in which it was due. */
+  roundsDue: ReadonlyMap<string, number>;
+}
+
+export class KeyDeadlines {
+  readonly #leadersByTerm = new Map<number, Leader>();
+  readonly #deadlines = new Map<string, number>();
+  #revision = 1;
+
+  constructor(private readonly reference: ReferenceStore) {}
+
+  /** Whether a key has a deadline up to this time. */
+  hasDueBy(wallClockMs: number): boolean {
+    return [...this.#deadlines.values()].some((deadlineMs) => deadlineMs <= wallClockMs);
+  }
+
+  /** Call it after each event of a node, and before `committed`. */
+  stepped({ raft, store, failure }: Replica, clockMs: number, now: number): void {
+    if (raft.role !== 'leader') return;
+    const { term, lastIndex } = raft;
+    const round = { endsAt: now + ROUND_MS, index: lastIndex, earliestClockMs: clockMs };
+    let leader = this.#leadersByTerm.get(term);
+    if (leader === undefined) {
+      leader = { lastIndex, appendedAt: new Map(), round, roundsDue: new Map() };
+      this.#leadersByTerm.set(term, leader);
+    }
+    while (leader.lastIndex < lastIndex) leader.appendedAt.set(++leader.lastIndex, clockMs);
+    const mayPropose = failure === null && raft.transferTarget === null;
+    leader.round.earliestClockMs = mayPropose ? Math.min(leader.round.earliestClockMs, clockMs) : 0;
+    if (now < leader.round.endsAt || store.appliedIndex < leader.round.index) return;
+    // A deposed leader does not know the newest keys.
+    if (store.revision >= this.#revision) this.#countRound(leader);
+    leader.round = round;
+  }
+
+  #countRound(leader: Leader): void {
+    const roundsDue = new Map<string, number>();
+    for (const [key, deadlineMs] of this.#deadlines) {
+      const lateMs = leader.round.earliestClockMs - deadlineMs;
+      if (lateMs < 0) continue;
+      const version = `${key} ${deadlineMs}`;
+      const rounds = (leader.roundsDue.get(version) ?? 0) + 1;
+      if (rounds > ROUNDS_MAX) broken(`${key} still exists ${lateMs} ms after its deadline`);
+      roundsDue.set(version, rounds);
+    }
+    leader.roundsDue = roundsDue;
+  }
+
+  /** Call it after the reference store has applied the entry. */
+  committed({ term, index, body }: Entry): void {
+    const appendedAt = this.#leadersByTerm.get(term)?.appendedAt;
+    const clockMs = appendedAt?.get(index);
+    appendedAt?.delete(index);
+    const { revision } = this.reference;
+    if (revision === this.#revision || body.kind !== 'command') return;
+    this.#revision = revision;
+    for (const change of this.reference.changes(startOf(revision), revision)) {
+      const { key, lease } = change.pair;
+      if (clockMs !== undefined && /^"(modify|expire-keys)"/.test(body.text))
+        checkChange(change, body.text, clockMs);
+      if (isDeadline(lease)) this.#deadlines.set(key, deadlineOf(lease));
+      else this.#deadlines.delete(key);
+    }
+  }
+}
+
+function checkChange({ pair, previous }: HistoryChange, text: string, clockMs: number): void {
+  const command = decodeCommand(text);
+  const oldDeadlineMs = deadlineOf(previous?.lease ?? NO_LEASE);
+  if (command.kind === 'expire-keys' && clockMs < oldDeadlineMs)
+    broken(`${pair.key} has ended ${oldDeadlineMs - clockMs} ms before its deadline`);
+  if (command.kind !== 'write' || command.operation.kind !== 'modify') return;
+  const { value, add, ttlMs } = command.operation;
+  if (value === null && add === undefined && oldDeadlineMs <= clockMs)
+    broken(`${pair.key} was renewed although it was due`);
+  const keepsTime = ttlMs === 0 || (add !== undefined && oldDeadlineMs < Infinity);
+  const expectedMs = keepsTime ? oldDeadlineMs : clockMs + ttlMs;
+  if (deadlineOf(pair.lease) !== expectedMs)
+    broken(`${pair.key} has the deadline ${deadlineOf(pair.lease)}, and not ${expectedMs}`);
+}
+
+function broken(text: string): never {
+  throw new PropertyBroken('deadline', text);
+}

@@ -1,7 +1,18 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
-import { cgroupLimit, warnAboutMemory } from './capacity.js';
+import { cgroupLimit, defaultMemory, warnAboutMemory } from './capacity.js';
+
+const MIB = 2 ** 20;
+
+test.each([
+  ['a t3.micro, of which Ubuntu leaves 560 MiB', 914, Infinity, 514],
+  ['a smaller host', 600, Infinity, 300],
+  ['a container, which has no system of its own', 8_192, 768, 768],
+  ['a container whose limit is more than its host can give', 914, 768, 514],
+])('the default memory fits %s', (_name, hostMib, containerMib, expectedMib) => {
+  expect(defaultMemory(hostMib * MIB, containerMib * MIB)).toBe(expectedMib * MIB);
+});
 
 test.each([
   ['version 1', '4:memory:/a/b\n0::/\n', 'memory/', 'memory.limit_in_bytes', '9223372036854771712'],

@@ -6,9 +6,12 @@ import { getHeapStatistics } from 'node:v8';
 import { divideMemory, type MemoryBudget } from '#core/memory/budget.js';
 import { readSystemFile } from './machine.js';
 
-/** The operating system and its services keep this much of a host, but at most the given fraction. */
-const SYSTEM_BYTES = 160 * 1024 * 1024;
-const SYSTEM_FRACTION_MAX = 1 / 6;
+/**
+ * The operating system and its services keep this much of a host, but at most the given fraction. An idle Ubuntu on EC2
+ * takes about 350 MiB and has no swap. The rest is for a login, and for the kernel's socket buffers.
+ */
+const SYSTEM_BYTES = 400 * 1024 * 1024;
+const SYSTEM_FRACTION_MAX = 1 / 2;
 
 /** Returns the memory budget of this process. `configuredBytes` is MAX_MEMORY, or null if it is not set. */
 export function budgetMemory(
@@ -16,7 +19,7 @@ export function budgetMemory(
   service: 'node' | 'proxy',
 ): MemoryBudget {
   return divideMemory(
-    configuredBytes ?? hostMemory(),
+    configuredBytes ?? defaultMemory(totalmem(), containerMemory()),
     service,
     getHeapStatistics().heap_size_limit,
   );
@@ -34,10 +37,13 @@ export function warnAboutMemory(configuredBytes: number | null): string[] {
 const containerMemory = (): number =>
   Math.min(process.constrainedMemory() || Infinity, cgroupLimit());
 
-/** Returns what the system leaves of the host's memory, or the limit of the container or the service if that is lower. */
-function hostMemory(): number {
-  const systemBytes = Math.min(SYSTEM_BYTES, Math.floor(totalmem() * SYSTEM_FRACTION_MAX));
-  return Math.min(totalmem() - systemBytes, containerMemory());
+/**
+ * Returns what the system leaves of the host's memory, or the limit of the container or the service if that is lower.
+ * It ignores how much is free now: the quota derives from the result, and must not shrink at a restart.
+ */
+export function defaultMemory(hostBytes: number, containerBytes: number): number {
+  const systemBytes = Math.min(SYSTEM_BYTES, Math.floor(hostBytes * SYSTEM_FRACTION_MAX));
+  return Math.min(hostBytes - systemBytes, containerBytes);
 }
 
 /**

@@ -50,7 +50,7 @@ export const SERVICE_SETTINGS = {
   ...SECURITY_SETTINGS,
   ...TLS_SETTINGS,
   memoryBytesMax: optionalSetting('MAX_MEMORY', {
-    default: "the host's memory minus 160MiB, or the container's limit",
+    default: "the host's memory minus 400MiB (at least half of it), or the container's limit",
     description:
       'The memory that this process may use. Set it if the process shares its host with other programs.',
     parser: parsers.byteCount(256 * 1024 * KIB, 1024 * GIB),

@@ -5,6 +5,7 @@
  */
 import type { ErrorCode } from '../api/errors.js';
 import { METHODS } from '../api/methods.js';
+import type { CertificateWarning } from '../diagnostics/certificate-expiry.js';
 
 /** A node sends its state to the proxies at least this often, in ms. */
 export const STATE_INTERVAL_MS = 100;
@@ -160,6 +161,8 @@ export interface NodeState {
   stateDifference?: string | undefined;
   /** Present while the node cannot connect to some of its peers. The process adds this field, not the replica. */
   connectionProblems?: ConnectionProblems | undefined;
+  /** Present while a certificate of the node is near its end, or has expired. The process adds this field too. */
+  certificateWarning?: CertificateWarning | undefined;
   /**
    * Identifies the history of the data, to tell a wiped cluster from the earlier cluster. The value is 0 until the
    * origin is known.

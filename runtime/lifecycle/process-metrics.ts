@@ -1,6 +1,7 @@
 /** Registers the metrics of both nodes and proxies: heap sizes, event durations, internal errors, and certificate expiry. */
 import process from 'node:process';
 import { getHeapStatistics } from 'node:v8';
+import { warningStart, type Validity } from '#core/diagnostics/certificate-expiry.js';
 import type { MemoryBudget } from '#core/memory/budget.js';
 import { ERROR_SOURCES, requestErrors } from '../rpc/request-errors.js';
 import type { Metrics } from '../telemetry/index.js';
@@ -36,14 +37,21 @@ export function addProcessMetrics(
     () => Object.entries(lostLineCounts).map(([log, value]) => ({ labels: { log }, value })),
     ['log'],
   );
+  const sampleCertificates = (timeOf: (validity: Validity) => number) => () =>
+    distinct.flatMap(([role, identity]) => {
+      const validity = identity?.material.validity ?? null;
+      return validity === null ? [] : [{ labels: { role }, value: timeOf(validity) / 1_000 }];
+    });
   metrics.gauge(
     'relevo_certificate_expires_timestamp_seconds',
     'The time when the certificate for this role expires, in seconds since 1970.',
-    () =>
-      distinct.flatMap(([role, identity]) => {
-        const expiresAt = identity?.material.expiresAt ?? null;
-        return expiresAt === null ? [] : [{ labels: { role }, value: expiresAt / 1_000 }];
-      }),
+    sampleCertificates(({ expiresAt }) => expiresAt),
+    ['role'],
+  );
+  metrics.gauge(
+    'relevo_certificate_warning_timestamp_seconds',
+    'The time from which the certificate for this role should be renewed, in seconds since 1970.',
+    sampleCertificates(warningStart),
     ['role'],
   );
 }

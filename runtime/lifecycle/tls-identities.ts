@@ -13,8 +13,8 @@ export function loadIdentity(profile: Profile | null, log: Log): TlsIdentity | n
   if (profile === null) return null;
   const { certificate } = profile.files;
   return new TlsIdentity(profile, {
-    renewed: ({ expiresAt }) => {
-      const expires = expiresAt === null ? null : new Date(expiresAt).toISOString();
+    renewed: ({ validity }) => {
+      const expires = validity === null ? null : new Date(validity.expiresAt).toISOString();
       log('info', 'certificate-renewed', {
         message: `certificate renewed: ${certificate}${expires === null ? '' : `, valid until ${expires}`}`,
         certificate,

@@ -6,11 +6,12 @@ import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import { adviseRenewal, renewalOf, type Validity } from '#core/diagnostics/certificate-expiry.js';
 import { shellQuote } from '#core/text/shell-quote.js';
 import { ownerProblem } from '../lifecycle/file-owner.js';
 import { toUtf8 } from '../text/encoding.js';
 import { allowsUsage, chainsTo, findOverlap, formatTrustAnchor } from './chains.js';
-import { hasServiceUri } from './names.js';
+import { hasServiceUri, readValidity } from './names.js';
 import { protocolOptions, type Protocol } from './protocol.js';
 import { parseRevokedSerials } from './revocation.js';
 import type { Trust } from './trust.js';
@@ -46,8 +47,8 @@ export interface Material {
   readonly context: SecureContext;
   /** The serial numbers of revoked certificates. */
   readonly revoked: ReadonlySet<string>;
-  /** When the certificate of this process expires, in ms since 1970, or null if the process has no certificate. */
-  readonly expiresAt: number | null;
+  /** When the certificate of this process is valid, or null if the process has no certificate. */
+  readonly validity: Validity | null;
   readonly authorities: readonly X509Certificate[];
 }
 
@@ -89,14 +90,20 @@ export function readMaterial(profile: Profile, now = Date.now()): Material {
       key: key.export({ type: 'pkcs8', format: 'pem' }),
     }),
   };
-  const expiresAt = chain[0] === undefined ? null : Date.parse(chain[0].validTo);
-  return { options, context: createContext(options, files), revoked, expiresAt, authorities };
+  const validity = chain[0] === undefined ? null : readValidity(chain[0]);
+  return { options, context: createContext(options, files), revoked, validity, authorities };
 }
 
 /** Whether the first certificate in the file has the URI of a node or proxy. False if the file can't be read. */
 export function fileHasServiceUri(path: string | null): boolean {
   const [own] = readCertificates(path, []);
   return own !== undefined && hasServiceUri(own);
+}
+
+/** Returns the validity of the first certificate in the file, or null if the file can't be read. */
+export function readFileValidity(path: string | null): Validity | null {
+  const [own] = readCertificates(path, []);
+  return own === undefined ? null : readValidity(own);
 }
 
 /** Throws TlsProblem if OpenSSL refuses files that passed our checks, for example because a key is too short. */
@@ -181,7 +188,7 @@ function checkOwnCertificate(
     return `${path} has the wrong order; put the certificate of this process first, and the intermediates after it`;
   }
   if (now > Date.parse(own.validTo)) {
-    return `${path} expired on ${own.validTo}; renew it, for example with \`relevo certs DIR\`, and copy it to this host`;
+    return `${path} expired on ${own.validTo}; ${adviseRenewal(renewalOf(readValidity(own)))}`;
   }
   if (now < Date.parse(own.validFrom)) {
     return `${path} is not valid before ${own.validFrom}; check the clock of this host`;

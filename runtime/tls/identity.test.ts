@@ -111,8 +111,8 @@ describe('an identity', () => {
     identity = new TlsIdentity(
       profileIn(own('clients/me'), 'client'),
       {
-        renewed: ({ expiresAt }) =>
-          events.push(`renewed ${new Date(expiresAt ?? 0).toISOString()}`),
+        renewed: ({ validity }) =>
+          events.push(`renewed ${new Date(validity?.expiresAt ?? 0).toISOString()}`),
         failed: (message) => events.push(`failed ${message}`),
       },
       POLL_MS,
@@ -129,11 +129,11 @@ describe('an identity', () => {
     identity.subscribe(() => {
       followed += 1;
     });
-    const before = identity.material.expiresAt;
+    const before = identity.material.validity?.expiresAt;
     const issued = await forged(directory, 'client', {}, { days: 5 });
     writeFileSync(own('clients/me/client.key'), issued.key);
     jest.advanceTimersByTime(5 * POLL_MS);
-    expect(identity.material.expiresAt).toBe(before);
+    expect(identity.material.validity?.expiresAt).toBe(before);
     writeFileSync(own('clients/me/client.pem'), issued.certificate);
     jest.advanceTimersByTime(POLL_MS);
     expect(identity.material.options.cert).toBe(issued.certificate);

@@ -9,8 +9,10 @@ import { createServer, type Server, type ServerOptions } from 'node:https';
 import type { RequestListener } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { DetailedPeerCertificate, PeerCertificate, TlsOptions, TLSSocket } from 'node:tls';
+import { adviseRenewal, renewalOf } from '#core/diagnostics/certificate-expiry.js';
 import { chainsTo, formatSubject, isRoot } from './chains.js';
 import { readMaterial, type IdentityFiles, type Material, type Profile } from './files.js';
+import { readValidity } from './names.js';
 import { normalizeSerial } from './revocation.js';
 import { ANONYMOUS_CLIENT, verifyNames, type CertificateNames } from './trust.js';
 
@@ -205,11 +207,13 @@ function listIssuers(certificate: PeerCertificate): X509Certificate[] {
 
 function explainVerifyError(
   code: string,
-  { valid_from: validFrom, valid_to: validTo }: PeerCertificate,
+  { valid_from: validFrom, valid_to: validTo, raw }: PeerCertificate,
 ): string {
   switch (code) {
-    case 'CERT_HAS_EXPIRED':
-      return `the certificate of the client expired on ${validTo}; renew it, for example with \`relevo certs DIR\``;
+    case 'CERT_HAS_EXPIRED': {
+      const advice = adviseRenewal(renewalOf(readValidity(new X509Certificate(raw))));
+      return `the certificate of the client expired on ${validTo}; ${advice}`;
+    }
     case 'CERT_NOT_YET_VALID':
       return `the certificate of the client is not valid before ${validFrom}; check the clocks of both hosts`;
     case 'INVALID_PURPOSE':

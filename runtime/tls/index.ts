@@ -1,5 +1,6 @@
 /** The public interface for using certificates: loading them, and deciding who may connect. `trust.ts` has the rules. */
-export { readMaterial, TlsProblem, type Profile } from './files.js';
+export { checkIdentities, warnDaily } from './expiry.js';
+export { readFileValidity, readMaterial, TlsProblem, type Profile } from './files.js';
 export { callerNames, CLUSTER_SERVER_NAME, shareCaller, TlsGate } from './gate.js';
 export { TlsIdentity } from './identity.js';
 export { isLoopback, PLAINTEXT, checkPlaintextHosts, type Plaintext } from './plaintext.js';

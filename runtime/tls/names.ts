@@ -4,6 +4,7 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
+import { toMaker, type Maker, type Validity } from '#core/diagnostics/certificate-expiry.js';
 
 const NODE_URI = /^URI:relevo:node:(\d{1,10})$/;
 export const PROXY_URI = 'relevo:proxy';
@@ -52,4 +53,14 @@ export function hasHost(certificate: X509Certificate, host: string, wildcards: b
   if (isIP(host) !== 0) return certificate.checkIP(host.replace(/%.*/, '')) !== undefined;
   const options = { subject: 'never', wildcards, partialWildcards: false } as const;
   return certificate.checkHost(host.replace(/\.$/, ''), options) !== undefined;
+}
+
+/** Our certificates name their maker as the organisational unit. So each host knows how to renew, without a setting. */
+export const makerUnit = (maker: Maker): string => `relevo ${maker}`;
+
+/** Returns when a certificate is valid, and what made it. */
+export function readValidity(certificate: X509Certificate): Validity {
+  const [, name = ''] = /^OU=relevo (\w+)$/m.exec(certificate.subject) ?? [];
+  const { validFrom, validTo } = certificate;
+  return { startsAt: Date.parse(validFrom), expiresAt: Date.parse(validTo), maker: toMaker(name) };
 }

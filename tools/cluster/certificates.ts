@@ -2,13 +2,13 @@
  * Creates the certificates for `npm start -- --tls` in the data directory, so that TLS can be tried without any setup.
  */
 import { join } from 'node:path';
+import { RENEWAL_DAYS } from '#core/diagnostics/certificate-expiry.js';
 import type { NodeRecord } from './record.js';
 
 const TLS_DIRECTORY = 'tls';
 /** The client certificate for the prompt and the smoke test. */
 const CLIENT_NAME = 'prompt';
 const VALIDITY_DAYS = 90;
-const RENEW_DAYS = 30;
 const AUTHORITY_DAYS = 3_650;
 
 /** The processes that need certificates, and the directory for them. */
@@ -36,9 +36,10 @@ export async function ensureCertificates({
 }: Members): Promise<void> {
   // Load the certificate library only if it is needed.
   const { CertificateDirectory } = await import('#runtime/tls/authority/index.js');
-  const validity = { days: VALIDITY_DAYS, renewDays: RENEW_DAYS, authorityDays: AUTHORITY_DAYS };
+  const validity = { days: VALIDITY_DAYS, renewDays: RENEWAL_DAYS, authorityDays: AUTHORITY_DAYS };
   const store = new CertificateDirectory(join(dataDirectory, TLS_DIRECTORY), {
     ...validity,
+    maker: 'start',
     now: Date.now(),
   });
   const hosts = [record.host];

@@ -119,10 +119,11 @@ export class ClusterWatch {
   status(): ClusterStatus {
     if (this.isWatching) this.#syncWatchesWithMembers();
     const { view, cluster, proxyName, isOverEtcd } = this.#options;
-    const { health, nodes: nodeViews, clockMs } = cluster();
+    const { health, nodes: nodeViews, clockMs, certificateWarning } = cluster();
     return {
       atMs: this.#now(),
       clockMs,
+      certificateWarning,
       members: this.#nodeWatches.map((watch) => this.#memberStatus(watch, nodeViews)),
       health,
       links: isOverEtcd ? [] : this.#linkStatuses(),

@@ -2,6 +2,8 @@
  * The texts of the views Cluster and Metrics. Each key is the English text that a component passes to `t`
  * (translations.ts), and its value is the text in Spanish and French. `{name}` is a parameter.
  */
+import { RENEWAL_ADVICE } from '#core/diagnostics/certificate-expiry.js';
+
 export const CLUSTER_TEXTS = {
   Health: ['Estado', 'Santé'],
   'a majority is {count}': ['la mayoría es {count}', 'la majorité est de {count}'],
@@ -15,6 +17,30 @@ export const CLUSTER_TEXTS = {
   ],
   'one node may fail': ['puede fallar un nodo', 'un nœud peut tomber'],
   '{count} nodes may fail': ['pueden fallar {count} nodos', '{count} nœuds peuvent tomber'],
+  'Certificates expire on {date} ({names}):': [
+    'Hay certificados que caducan el {date} ({names}):',
+    'Des certificats expirent le {date} ({names}) :',
+  ],
+  'Certificates expired on {date} ({names}):': [
+    'Hay certificados que caducaron el {date} ({names}):',
+    'Des certificats ont expiré le {date} ({names}) :',
+  ],
+  [RENEWAL_ADVICE.certs]: [
+    'para renovarlos, ejecute `relevo certs DIR --days {days}` donde los creó, y copie cada carpeta a su máquina',
+    'pour les renouveler, lancez `relevo certs DIR --days {days}` là où vous les avez créés, et copiez chaque dossier sur sa machine',
+  ],
+  [RENEWAL_ADVICE.start]: [
+    'para renovarlos, detenga el clúster local y vuelva a iniciarlo',
+    'pour les renouveler, arrêtez le cluster local, puis relancez-le',
+  ],
+  [RENEWAL_ADVICE.aws]: [
+    'para renovarlos, ejecute `npm run aws -- up` donde creó el clúster, con los mismos --name y --region, si los usó',
+    'pour les renouveler, lancez `npm run aws -- up` là où vous avez créé le cluster, avec les mêmes --name et --region, le cas échéant',
+  ],
+  [RENEWAL_ADVICE.other]: [
+    'para renovarlos, pida otros a su autoridad de certificación y reemplace los archivos',
+    'pour les renouveler, demandez-en de nouveaux à votre autorité, et remplacez les fichiers',
+  ],
   none: ['ninguno', 'aucun'],
   'term {term}': ['mandato {term}', 'mandat {term}'],
   Size: ['Tamaño', 'Taille'],

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { copyFileSync, existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import process from 'node:process';
+import { RENEWAL_DAYS } from '#core/diagnostics/certificate-expiry.js';
 import { shellQuote } from '#core/text/shell-quote.js';
 import type { Cluster } from './cluster.js';
 import {
@@ -16,11 +17,12 @@ import {
   type Installation,
   type Plan,
 } from './plan.js';
-import { must, relevo } from './terminal.js';
+import { Failure, must } from './terminal.js';
 
 /** The name in the certificate of the user's own program. */
 export const APP = 'app';
 const CERTIFICATE_DAYS = 365;
+const AUTHORITY_DAYS = 3_650;
 const ARTEFACT = 'relevo.tgz';
 /** The folder on a host for the files of one installation. They include secrets, so it is removed afterwards. */
 const INCOMING = 'incoming';
@@ -46,16 +48,40 @@ export async function buildRelease(folder: string): Promise<string> {
 
 /** Makes the missing certificates, and renews either all others, or those in their last 30 days. */
 export async function makeCertificates(
-  { folder, plan }: Cluster,
+  { folder, plan }: Pick<Cluster, 'folder' | 'plan'>,
   renew: 'all' | 'expiring',
 ): Promise<void> {
-  const nodes = nodesOf(plan).map(({ name, address }, at) => `${at + 1}=${name}@${address}`);
-  const proxies = proxiesOf(plan).map(({ name, address }) => `${name}@${address}`);
-  await relevo([
-    ...['certs', join(folder, FILES.certificates), '--days', `${CERTIFICATE_DAYS}`],
-    ...['--nodes', nodes.join(), '--proxies', proxies.join(), '--clients', `client,${APP}`],
-    ...(renew === 'all' ? ['--renew', `${CERTIFICATE_DAYS + 1}`] : []),
-  ]);
+  // The X.509 library is slow to load, and most commands do not need it.
+  const { CertificateDirectory } = await import('#runtime/tls/authority/index.js');
+  const store = new CertificateDirectory(join(folder, FILES.certificates), {
+    days: CERTIFICATE_DAYS,
+    authorityDays: AUTHORITY_DAYS,
+    renewDays: renew === 'all' ? CERTIFICATE_DAYS + 1 : RENEWAL_DAYS,
+    maker: 'aws',
+    now: Date.now(),
+  });
+  const server = ({ name, address = '' }: Host) => ({ name, hosts: [address] });
+  const planned = [
+    ...nodesOf(plan).map((host, at) => ({
+      kind: 'node' as const,
+      nodeId: at + 1,
+      ...server(host),
+    })),
+    ...proxiesOf(plan).map((host) => ({ kind: 'proxy' as const, ...server(host) })),
+    ...['client', APP].map((name) => ({ kind: 'client' as const, name, hosts: [] })),
+  ];
+  try {
+    const results = await store.ensure([...store.listProcesses(planned), ...planned]);
+    const app = results.find(({ path }) => path === join('clients', APP, 'client.pem'));
+    if (plan.appGroup !== undefined && app?.done === 'renewed')
+      console.log(
+        `Give your program its new certificate: ${certificatesOf(folder, { name: APP, role: 'client' })}`,
+      );
+  } catch (error) {
+    throw new Failure(`Cannot make the certificates: ${(error as Error).message}`, {
+      cause: error,
+    });
+  }
 }
 
 export function certificatesOf(

@@ -1,5 +1,12 @@
 /** `status` and `files`, which only look. */
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  checkValidity,
+  describeExpiry,
+  mergeWarnings,
+} from '#core/diagnostics/certificate-expiry.js';
+import { readFileValidity } from '#runtime/tls/index.js';
 import { checkArchive } from './backup.js';
 import type { Cluster } from './cluster.js';
 import { APP, certificatesOf } from './installation.js';
@@ -45,7 +52,28 @@ export async function status(cluster: Cluster): Promise<number> {
     else problems.push(text);
   }
   for (const problem of problems) console.log(`\n${problem}`);
+  const renewal = describeRenewal(cluster, Date.now());
+  if (renewal !== null) console.log(`\n${renewal}`);
   return health === 0 && problems.length > 0 ? 1 : health;
+}
+
+/**
+ * Returns null unless a certificate is near its end. It reads the cluster's folder, which also has the certificate of
+ * the user's program. Unlike the hosts, it knows the options that select this cluster.
+ */
+export function describeRenewal(
+  { folder, plan }: Pick<Cluster, 'folder' | 'plan'>,
+  now: number,
+): string | null {
+  const apps = plan.appGroup === undefined ? [] : [{ name: APP, role: 'client' } as const];
+  const warning = mergeWarnings(
+    [...plan.hosts, ...apps].map((holder) => {
+      const validity = readFileValidity(join(certificatesOf(folder, holder), 'client.pem'));
+      return checkValidity(holder.name, validity, now);
+    }),
+  );
+  if (warning === undefined) return null;
+  return `Warning: ${describeExpiry(warning, now)}. Run: ${COMMAND} up`;
 }
 
 export function describeApp({ folder, plan }: Cluster): string {

@@ -4,14 +4,7 @@ import { PROGRAM } from '#core/identity/versions.js';
 import { waitForArchive } from './backup.js';
 import type { Cluster } from './cluster.js';
 import type { Ec2 } from './ec2.js';
-import {
-  APP,
-  buildRelease,
-  certificatesOf,
-  describeInstallation,
-  makeCertificates,
-  matchHost,
-} from './installation.js';
+import { buildRelease, describeInstallation, makeCertificates, matchHost } from './installation.js';
 import { launchHosts, startHosts } from './instances.js';
 import { findLostNodes, isInstalled, namesOf, nodesOf, type Host } from './plan.js';
 import { planCluster, type UpOptions } from './planning.js';
@@ -102,10 +95,6 @@ export async function upgrade(cluster: Cluster): Promise<void> {
   console.log(
     `All hosts have release ${PROGRAM.release} (${release.slice(0, 12)}), and certificates for another year.`,
   );
-  if (plan.appGroup !== undefined)
-    console.log(
-      `Give your program its new certificate: ${certificatesOf(folder, { name: APP, role: 'client' })}`,
-    );
   await finish(cluster);
 }
 

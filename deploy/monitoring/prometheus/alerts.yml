@@ -103,11 +103,11 @@ groups:
           summary: '{{ $labels.node }}{{ $labels.proxy }} uses {{ $value | humanizePercentage }} of its JavaScript heap'
           action: 'Reduce the number of calls, watches or leases, or raise --max-old-space-size in NODE_OPTIONS. A process with a full heap ends.'
       - alert: RelevoCertificateExpires
-        expr: relevo_certificate_expires_timestamp_seconds - time() < 14 * 86400
+        expr: relevo_certificate_expires_timestamp_seconds - time() and relevo_certificate_warning_timestamp_seconds <= time()
         labels: { severity: warn }
         annotations:
           summary: 'The {{ $labels.role }} certificate of {{ $labels.node }}{{ $labels.proxy }} expires in {{ $value | humanizeDuration }}'
-          action: 'Renew it with `relevo certs DIR`, and copy the files to the host. No restart is needed.'
+          action: 'Renew it. `relevo cluster` and the log of the process say how.'
       - alert: RelevoRequestsFail
         expr: sum by (job) (rate(relevo_proxy_requests_total{outcome=~"not-done|unknown"}[5m])) / sum by (job) (rate(relevo_proxy_requests_total[5m])) > 0.01
         for: 5m

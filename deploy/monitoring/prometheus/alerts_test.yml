@@ -240,7 +240,7 @@ tests:
             exp_annotations:
               summary: '1 % of the log syncs on ada take more than 100 ms'
               action: 'Use a faster disk for the data directory. Every write waits for the disks of a majority.'
-  - name: a certificate near its end, and one that is not
+  - name: a certificate near its end, and a short one that is still new
     interval: 1m
     input_series:
       - {
@@ -249,7 +249,15 @@ tests:
         }
       - {
           series: 'relevo_certificate_expires_timestamp_seconds{job="relevo",node="ada",role="server"}',
-          values: '1300000x5',
+          values: '86400x5',
+        }
+      - {
+          series: 'relevo_certificate_warning_timestamp_seconds{job="relevo",node="ada",role="peer"}',
+          values: '0x5',
+        }
+      - {
+          series: 'relevo_certificate_warning_timestamp_seconds{job="relevo",node="ada",role="server"}',
+          values: '57600x5',
         }
     alert_rule_test:
       - eval_time: 0m
@@ -258,7 +266,7 @@ tests:
           - exp_labels: { severity: warn, job: relevo, node: ada, role: peer }
             exp_annotations:
               summary: 'The peer certificate of ada expires in 1d 0h 0m 0s'
-              action: 'Renew it with `relevo certs DIR`, and copy the files to the host. No restart is needed.'
+              action: 'Renew it. `relevo cluster` and the log of the process say how.'
   - name: requests that fail, and a queue that fills
     interval: 1m
     input_series:

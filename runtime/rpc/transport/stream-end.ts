@@ -92,6 +92,7 @@ const TLS_HINTS: readonly (readonly [RegExp, string])[] = [
     /self-signed certificate|unable to (get|verify)|signature failure/,
     'its certificate is signed by an authority that this side does not trust; compare the files of the trusted authorities on both sides',
   ],
+  [/certificate has expired/, 'it needs a new certificate, and its log says how to renew it'],
 ];
 
 function addTlsHint(details: string): string {

@@ -15,6 +15,8 @@ export interface KeyAndCertificate {
 export interface Subject {
   /** The common name. In a client's certificate this name can be the name of a user. */
   readonly name: string;
+  /** The organisational unit, if any. */
+  readonly unit?: string;
   /** Host names and IP addresses of the server; empty for a process that only connects to others. */
   readonly hosts: readonly string[];
   /** URIs in the subject's alternative names, such as `relevo:node:ID`. */
@@ -79,7 +81,10 @@ export class Authority {
     const keys = await generateKeys();
     const certificate = await x509.X509CertificateGenerator.create({
       serialNumber: randomSerialNumber(),
-      subject: [{ CN: [subject.name] }],
+      subject: [
+        ...(subject.unit === undefined ? [] : [{ OU: [subject.unit] }]),
+        { CN: [subject.name] },
+      ],
       issuer: this.#certificate.subjectName,
       ...validity(days, now),
       publicKey: keys.publicKey,

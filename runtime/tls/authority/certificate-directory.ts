@@ -6,10 +6,11 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Maker } from '#core/diagnostics/certificate-expiry.js';
 import { DIRECTORY_MODE } from '../../config/host/file-modes.js';
 import { writeAtomically, type TextFile } from '../../lifecycle/atomic-file.js';
 import { hasSigned } from '../chains.js';
-import { readCommonName, parseNodeId, nodeUri, PROXY_URI } from '../names.js';
+import { makerUnit, readCommonName, parseNodeId, nodeUri, PROXY_URI } from '../names.js';
 import type { Role } from '../profiles.js';
 import { Authority, DAY_MS, type KeyAndCertificate, type Subject } from './authority.js';
 import {
@@ -49,6 +50,8 @@ export interface CertificateOptions {
   readonly renewDays: number;
   /** The current time, ms since 1970. */
   readonly now: number;
+  /** New certificates name it, for the advice on their renewal. Default: `certs`. */
+  readonly maker?: Maker;
 }
 
 /** A file that can't be made again is missing. The message says what to do. */
@@ -219,7 +222,10 @@ export class CertificateDirectory {
     const { signer: authority, trustedPem } = signing;
     const directory = join(SUBDIRECTORIES[process.kind], process.name);
     const path = join(directory, role);
-    const subject = buildSubject(process, role);
+    const subject = {
+      ...buildSubject(process, role),
+      unit: makerUnit(this.#options.maker ?? 'certs'),
+    };
     const existing = this.#readPair(path);
     const canKeep = existing !== null && this.#canKeep(existing, subject, authority);
     const issued = canKeep

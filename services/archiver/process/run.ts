@@ -7,7 +7,7 @@ import { DIRECTORY_MODE } from '#runtime/config/host/file-modes.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { clientTlsOptions } from '#runtime/rpc/transport/client-tls.js';
 import { openClient } from '#runtime/rpc/transport/open-client.js';
-import type { TlsIdentity } from '#runtime/tls/index.js';
+import { warnDaily, type TlsIdentity } from '#runtime/tls/index.js';
 import type { Invocation } from '#services/client/cli/invocation.js';
 import { loadIdentity } from '#services/client/library/tls.js';
 import { Archiver, SIZES, type Outcome } from '../archiver.js';
@@ -67,6 +67,7 @@ export async function runArchiver(invocation: Invocation, location: string): Pro
   };
   if (signal.aborted) stop();
   signal.addEventListener('abort', stop);
+  const stopWarning = warnDaily('the archiver', [identity], (message) => host.log(message));
   try {
     return await drive(archiver.run(), (call) => {
       const perform = () => dispatch(ports, call);
@@ -76,6 +77,7 @@ export async function runArchiver(invocation: Invocation, location: string): Pro
     signal.removeEventListener('abort', stop);
     for (const timer of timers) clearTimeout(timer);
     for (const aborter of Object.values(aborters)) aborter.abort();
+    stopWarning();
     identity?.close();
     await ports.cluster.close();
   }

@@ -28,7 +28,7 @@ import {
   startHttpPort,
   type SetServing,
 } from '#runtime/telemetry/index.js';
-import { nodeProfiles } from '#runtime/tls/index.js';
+import { nodeProfiles, warnDaily } from '#runtime/tls/index.js';
 import { AuditLog } from './files/audit-log.js';
 import { hasRoom } from './files/free-space.js';
 import { connectionLimits } from './grpc-servers.js';
@@ -122,7 +122,11 @@ async function serve(
   const { auditLog } = config;
   const audit = auditLog === null ? null : await AuditLog.open(auditLog, config.name, log);
   const identities = loadIdentities(nodeProfiles(config), log);
+  const stopWarning = warnDaily(config.name, Object.values(identities), (message) =>
+    log('warn', 'certificate-expires', { message }),
+  );
   const closeFiles = async (): Promise<void> => {
+    stopWarning();
     await audit?.close();
     for (const identity of Object.values(identities)) identity?.close();
   };

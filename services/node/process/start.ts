@@ -6,6 +6,8 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { NodeState } from '#core/envelope/frames.js';
+import { checkIdentities } from '#runtime/tls/index.js';
 import { endpointText, explainListenError, type NodeConfig } from '#runtime/config/index.js';
 import { hasClusterTls } from '#runtime/tls/index.js';
 import {
@@ -20,7 +22,7 @@ import { AdminService } from '#proto/generated/relevo/v1/admin.js';
 import { ObserverService } from '#proto/generated/relevo/v1/observe.js';
 import { allMembers } from '#core/raft/index.js';
 import { Refused } from '#core/storage/index.js';
-import { adminService } from './admin/admin-service.js';
+import { adminService, type AdminDependencies } from './admin/admin-service.js';
 import { explainLostWrites, recordAddress } from './copied-disk.js';
 import { detachLog } from './files/detach-log.js';
 import { refuseSingleNodeData } from './peers/find-cluster.js';
@@ -177,7 +179,7 @@ async function startLocked(
     digest,
     resolveAddress,
     ...(options.audit !== undefined && { audit: options.audit }),
-    network: createNetwork(() => ({ peers, operators }), clients, observation),
+    network: createNetwork(() => ({ peers, operators, completeState }), clients, observation),
     report: (report) => {
       // Unexpected errors go to one collector for the whole process, which logs them.
       if (report.type === 'request-error') requestErrors.add('node', 'request', report.error);
@@ -208,7 +210,11 @@ async function startLocked(
     log,
   });
   const operators: Operators = new Operators(replica, handle, options.audit);
-  const admin = { config, replica, peers, operators };
+  const completeState = (state: NodeState): NodeState => ({
+    ...peers.withProblems(state),
+    certificateWarning: checkIdentities(config.name, Object.values(identities)),
+  });
+  const admin = { config, replica, peers, operators, completeState };
   servers.clients.addService(AdminService, adminService({ ...admin, identity: identities.client }));
   const observer = observerService({ ...config, operators, observation, faultInjector });
   servers.clients.addService(ObserverService, observer);
@@ -295,7 +301,7 @@ function warnOfOtherMembers(log: Log, config: NodeConfig, { raft }: Replica): vo
 
 /** `later` returns the parts that are created after the replica. */
 function createNetwork(
-  later: () => { peers: Peers; operators: Operators },
+  later: () => Pick<AdminDependencies, 'peers' | 'operators' | 'completeState'>,
   clients: ClientStreams,
   observation: Observation,
 ): Network {
@@ -310,7 +316,7 @@ function createNetwork(
         ? later().operators.onReplies(replies)
         : clients.reply(connection, replies),
     unread: (connection) => clients.unread(connection),
-    publish: (state) => clients.publish(later().peers.withProblems(state)),
+    publish: (state) => clients.publish(later().completeState(state)),
   };
 }
 

@@ -2,6 +2,7 @@
  * The interface between the proxy and its back end, which is Relevo's nodes (nodes/) or an etcd cluster (over-etcd/).
  * start.ts creates one of the two back ends. The rest of the proxy works in the same way with both.
  */
+import type { TlsIdentity } from '#runtime/tls/index.js';
 import type { Admitted } from '#core/admission/admission.js';
 import type { MethodName } from '#core/api/methods.js';
 import type { Purpose } from '#core/api/purposes.js';
@@ -19,6 +20,8 @@ import type { Router, RouterConfig } from '../router.js';
 export interface Backend {
   /** The first nodes to dial, and this back end's overrides of the router's defaults. */
   readonly routerConfig: Pick<RouterConfig, 'nodes'> & Partial<RouterConfig>;
+  /** The certificate that the proxy presents to the members of etcd. */
+  readonly identity?: TlsIdentity | null;
   connect(): void;
   close(): void;
   send(node: number, requests: Request[]): void;

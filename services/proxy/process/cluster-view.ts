@@ -2,6 +2,7 @@
  * Describes the cluster as this proxy sees it, for `relevo cluster`, the readiness check, the metrics and the
  * dashboard. The view uses only the states that the nodes have reported, so it is also available during an outage.
  */
+import { mergeWarnings, type CertificateWarning } from '#core/diagnostics/certificate-expiry.js';
 import { evaluateHealth, unknownNodeState, type ClusterView } from '#runtime/rpc/admin/admin.js';
 import type { NodeState } from '#core/envelope/frames.js';
 import type { NodeReport } from '#core/identity/seen-clusters.js';
@@ -9,11 +10,15 @@ import type { BackendStatus } from './backend.js';
 import { failoverStatus } from '../metrics/failover-meter.js';
 import type { RouterView } from '../types.js';
 
-/** Adds to the router's view the nodes' names and addresses from the back end. `servedBy` names this proxy. */
+/**
+ * Adds to the router's view the nodes' names and addresses from the back end. `servedBy` names this proxy, and
+ * `ownWarning` is about its certificates.
+ */
 export function clusterView(
   servedBy: string,
   backend: BackendStatus,
   { nodes, queued, lastFailover }: RouterView,
+  ownWarning: CertificateWarning | undefined,
 ): ClusterView {
   const now = performance.now();
   const { unusedNodes = [], conflict = [], nonMembers = '' } = backend;
@@ -33,6 +38,10 @@ export function clusterView(
   });
   const servedId = nodes.some(({ connected }) => connected) ? backend.clusterId : '';
   const ofSeveralClusters = conflict.length > 0 && { conflict: { clusters: conflict, servedId } };
+  // The last state of a dead node would still warn after a renewal.
+  const warnings = nodes.map(({ connected, state }) =>
+    connected ? state?.certificateWarning : undefined,
+  );
   return {
     ...evaluateHealth(nodeViews),
     clusterId: backend.clusterId,
@@ -40,6 +49,7 @@ export function clusterView(
     servedBy,
     clockMs: Date.now(),
     connectionProblems: backend.connectionProblems,
+    certificateWarning: mergeWarnings([...warnings, ownWarning]),
     ...ofSeveralClusters,
     ...(nonMembers !== '' && { nonMembers }),
     ...(lastFailover && { lastFailover: failoverStatus(lastFailover, now) }),

@@ -50,7 +50,7 @@ import {
   type HttpPort,
   type Log,
 } from '#runtime/telemetry/index.js';
-import { proxyProfiles, type TlsIdentity } from '#runtime/tls/index.js';
+import { checkIdentities, proxyProfiles, warnDaily, type TlsIdentity } from '#runtime/tls/index.js';
 import { clusterView } from './cluster-view.js';
 import { createEndpoints, type Endpoint } from './api/dispatch.js';
 import { CallMetrics } from './api/call-metrics.js';
@@ -121,6 +121,7 @@ export class RunningProxy {
   readonly #log: Log;
   /** The proxy presents the certificate `server` to clients, and `client` to nodes. Both are null without TLS. */
   readonly #tlsIdentities: Readonly<Record<'server' | 'client', TlsIdentity | null>>;
+  #stopWarning: (() => void) | undefined;
   readonly #connectionLimits: DescriptorBudget;
   readonly #clientMemory: ClientMemory;
   readonly #server: GrpcServer;
@@ -216,6 +217,9 @@ export class RunningProxy {
     this.#archive.addMetrics(metrics);
     addMemoryMetrics(metrics, this.#config.memory, () => ({ clients: this.#clientMemory.bytes }));
     addProcessMetrics(metrics, this.#eventLoop.durations, this.#tlsIdentities);
+    this.#stopWarning = warnDaily(this.#config.name, this.#allIdentities, (message) =>
+      this.#log('warn', 'certificate-expires', { message }),
+    );
     try {
       this.#httpServer = await this.#openHttpPort(httpPort);
     } catch (error) {
@@ -278,6 +282,7 @@ export class RunningProxy {
     this.#backend.close();
     this.#eventLoop.close();
     await this.#httpServer?.close();
+    this.#stopWarning?.();
     this.#tlsIdentities.server?.close();
     this.#tlsIdentities.client?.close();
     this.#log('info', 'stopped', { message: 'has stopped' });
@@ -503,8 +508,17 @@ export class RunningProxy {
     };
   }
 
+  get #allIdentities(): (TlsIdentity | null)[] {
+    return [...Object.values(this.#tlsIdentities), this.#backend.identity ?? null];
+  }
+
   readonly #clusterView = (): ClusterView => ({
-    ...clusterView(this.#config.name, this.#backend, this.view()),
+    ...clusterView(
+      this.#config.name,
+      this.#backend,
+      this.view(),
+      checkIdentities(this.#config.name, this.#allIdentities),
+    ),
     archive: this.#archive.status,
   });
 

@@ -282,7 +282,7 @@ test('only the certificate of a proxy counts as a proxy', async () => {
   expect((await call(port, client)).error).toMatch(/connects as a client cannot be a proxy/);
   expect((await call(port, client, CLUSTER_SERVER_NAME)).error).not.toBe('');
   expect(await saidBy(port)).toMatch(
-    /the certificate "CN=me" is not that of a proxy or node; make one with/,
+    /the certificate "OU=relevo certs, CN=me" is not that of a proxy or node; make one with/,
   );
   expect(port.opened).toEqual([]);
   const proxy = issuedIn(ours('proxies/p1/client'));

@@ -1,7 +1,8 @@
 /**
  * The warnings that appear above every view, so that the user cannot miss them: errors of the source, violated safety
- * properties, an unhealthy cluster, injected faults, and a proxy that does not answer.
+ * properties, an unhealthy cluster, expiring certificates, injected faults, and a proxy that does not answer.
  */
+import { RENEWAL_ADVICE, toMaker } from '#core/diagnostics/certificate-expiry.js';
 import { phrase, type Phrase } from '#core/events/phrase.js';
 import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
 import { describeCuts, named } from '#simulator/playground/index.js';
@@ -21,7 +22,7 @@ import {
   toast,
   view,
 } from '../../state/store.js';
-import { t, translate } from '../../texts/translations.js';
+import { language, t, translate } from '../../texts/translations.js';
 import { summariseHealth, type Severity } from '../cluster/sentences.js';
 import { formatMs } from '../formats.js';
 
@@ -44,6 +45,7 @@ export function Banner() {
       )}
       <HealthWarning />
       <DivergenceAlarm status={status} />
+      <CertificateWarning status={status} />
       {faults.length > 0 && (
         <p class="banner warning" role="status">
           <b>{t('faults are active')}</b>
@@ -69,6 +71,27 @@ function DivergenceAlarm({ status }: { status: ClusterStatus | undefined }) {
     <p class="banner bad" role="alert">
       <b>{t('The data differs between nodes.')}</b>
       <span>{problems.map(({ name, problem }) => `${name}: ${problem}`).join(' · ')}</span>
+    </p>
+  );
+}
+
+function CertificateWarning({ status }: { status: ClusterStatus | undefined }) {
+  if (status?.certificateWarning === undefined) return null;
+  const { holders, expiresAt, maker, lifetimeDays } = status.certificateWarning;
+  const hasExpired = (status.clockMs ?? 0) > expiresAt;
+  const date = new Date(expiresAt).toLocaleDateString(language.value, { dateStyle: 'long' });
+  const summary = hasExpired
+    ? 'Certificates expired on {date} ({names}):'
+    : 'Certificates expire on {date} ({names}):';
+  const advice = t(RENEWAL_ADVICE[toMaker(maker)], { days: String(lifetimeDays) });
+  return (
+    <p class={`banner ${hasExpired ? 'bad' : 'warning'}`} role="status">
+      <b>{t(summary, { date, names: holders.join(', ') })}</b>
+      <span>
+        {advice
+          .split('`')
+          .map((part, at) => (at % 2 === 0 ? part : <code key={part}>{part}</code>))}
+      </span>
     </p>
   );
 }

@@ -19,7 +19,7 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { ConnectionProblems, NodeState } from './envelope.js';
-import { ClusterHealth, Failover } from './status.js';
+import { CertificateWarning, ClusterHealth, Failover } from './status.js';
 
 export const protobufPackage = 'relevo.v1';
 
@@ -103,6 +103,8 @@ export interface ClusterResponse {
   overEtcd?: boolean | undefined;
   /** The nodes in a proxy's NODES that answer, but are not members, in the format of NODES. It is absent if there are none. */
   nonMembers?: string | undefined;
+  /** For the certificates of the answering process, and of the nodes to which an answering proxy is connected. */
+  certificateWarning?: CertificateWarning | undefined;
 }
 
 export interface ClusterConflict {
@@ -629,6 +631,7 @@ function createBaseClusterResponse(): ClusterResponse {
     conflict: undefined,
     overEtcd: undefined,
     nonMembers: undefined,
+    certificateWarning: undefined,
   };
 }
 
@@ -669,6 +672,9 @@ export const ClusterResponse: MessageFns<ClusterResponse> = {
     }
     if (message.nonMembers !== undefined) {
       writer.uint32(98).string(message.nonMembers);
+    }
+    if (message.certificateWarning !== undefined) {
+      CertificateWarning.encode(message.certificateWarning, writer.uint32(106).fork()).join();
     }
     return writer;
   },
@@ -780,6 +786,14 @@ export const ClusterResponse: MessageFns<ClusterResponse> = {
             }
 
             message.nonMembers = reader.string();
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.certificateWarning = CertificateWarning.decode(reader, reader.uint32());
             continue;
           }
         }

@@ -17,7 +17,7 @@ import {
   type Metadata,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { LeaderTimeout } from './status.js';
+import { CertificateWarning, LeaderTimeout } from './status.js';
 
 export const protobufPackage = 'relevo.v1';
 
@@ -328,6 +328,8 @@ export interface NodeState {
   keys?: number | undefined;
   /** The time of the newest write in the history, in milliseconds since 1970. Absent if there is none. */
   lastWriteMs?: number | undefined;
+  /** Present while a certificate of this node is near its end, or has expired. */
+  certificateWarning?: CertificateWarning | undefined;
 }
 
 /** Why a process cannot connect to nodes. */
@@ -1237,6 +1239,7 @@ function createBaseNodeState(): NodeState {
     historyStartMs: undefined,
     keys: undefined,
     lastWriteMs: undefined,
+    certificateWarning: undefined,
   };
 }
 
@@ -1340,6 +1343,9 @@ export const NodeState: MessageFns<NodeState> = {
     }
     if (message.lastWriteMs !== undefined) {
       writer.uint32(424).uint64(message.lastWriteMs);
+    }
+    if (message.certificateWarning !== undefined) {
+      CertificateWarning.encode(message.certificateWarning, writer.uint32(482).fork()).join();
     }
     return writer;
   },
@@ -1619,6 +1625,14 @@ export const NodeState: MessageFns<NodeState> = {
             }
 
             message.lastWriteMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 60: {
+            if (tag !== 482) {
+              break;
+            }
+
+            message.certificateWarning = CertificateWarning.decode(reader, reader.uint32());
             continue;
           }
         }

@@ -220,6 +220,20 @@ export interface ClusterStatus {
   overEtcd?: boolean | undefined;
   /** The proxy's wall clock at this moment, in ms since 1970; absent in simulated clusters. */
   clockMs?: number | undefined;
+  /** As in ClusterResponse. */
+  certificateWarning?: CertificateWarning | undefined;
+}
+
+/** Certificates that are near their end, or have expired. core/diagnostics/certificate-expiry.ts has the rule. */
+export interface CertificateWarning {
+  /** The names of the processes that have such a certificate. The other fields describe the one that expires first. */
+  holders: string[];
+  /** In ms since 1970. */
+  expiresAt: number;
+  /** What made it, and so can renew it: certs, start, aws or other. */
+  maker: string;
+  /** For how long it was made. */
+  lifetimeDays: number;
 }
 
 /** What the user of a simulated cluster can set. */
@@ -1878,6 +1892,7 @@ function createBaseClusterStatus(): ClusterStatus {
     conditions: undefined,
     overEtcd: undefined,
     clockMs: undefined,
+    certificateWarning: undefined,
   };
 }
 
@@ -1918,6 +1933,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     }
     if (message.clockMs !== undefined) {
       writer.uint32(97).double(message.clockMs);
+    }
+    if (message.certificateWarning !== undefined) {
+      CertificateWarning.encode(message.certificateWarning, writer.uint32(106).fork()).join();
     }
     return writer;
   },
@@ -2029,6 +2047,93 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
             }
 
             message.clockMs = reader.double();
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.certificateWarning = CertificateWarning.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCertificateWarning(): CertificateWarning {
+  return { holders: [], expiresAt: 0, maker: '', lifetimeDays: 0 };
+}
+
+export const CertificateWarning: MessageFns<CertificateWarning> = {
+  encode(message: CertificateWarning, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.holders) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.expiresAt !== 0) {
+      writer.uint32(16).uint64(message.expiresAt);
+    }
+    if (message.maker !== '') {
+      writer.uint32(26).string(message.maker);
+    }
+    if (message.lifetimeDays !== 0) {
+      writer.uint32(32).uint32(message.lifetimeDays);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CertificateWarning {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCertificateWarning();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.holders.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.expiresAt = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.maker = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.lifetimeDays = reader.uint32();
             continue;
           }
         }

@@ -2,6 +2,7 @@
  * `relevo certs` creates and renews a cluster's two certificate authorities (CAs), and a certificate for each process
  * (node, proxy or client). This file parses options and prints; `runtime/tls/authority` issues the certificates.
  */
+import { RENEWAL_DAYS } from '#core/diagnostics/certificate-expiry.js';
 import type { Certificate, CertificateDirectory, Process } from '#runtime/tls/authority/index.js';
 import { nodeName } from '#runtime/config/index.js';
 import type { Invocation } from '../invocation.js';
@@ -11,7 +12,6 @@ import { parseWholeNumber } from '../option-values.js';
 import type { Command } from '../command.js';
 
 const VALIDITY_DAYS = 90;
-const RENEW_BEFORE_EXPIRY_DAYS = 30;
 /** A CA is valid for ten years, because replacing it means new files for every process. */
 const AUTHORITY_DAYS = 3_650;
 
@@ -51,7 +51,7 @@ export const certs: Command<[string], CertsOptions> = {
         '--renew <days>',
         'renew certificates that expire within this number of days',
         parseWholeNumber,
-        RENEW_BEFORE_EXPIRY_DAYS,
+        RENEWAL_DAYS,
       );
   },
   async run(invocation, [directory], options) {

@@ -1,4 +1,10 @@
 /** `relevo cluster` shows the role, health and log indexes of each node. Its exit code reports the cluster's health. */
+import {
+  checkValidity,
+  describeWarning,
+  mergeWarnings,
+} from '#core/diagnostics/certificate-expiry.js';
+import { readFileValidity } from '#runtime/tls/index.js';
 import { healthText, isHalted, type ClusterView } from '#runtime/rpc/admin/admin.js';
 import { connectionCauses } from '../cluster/connection-causes.js';
 import { explainFailover, explainTimeouts } from '../cluster/failover-text.js';
@@ -82,7 +88,13 @@ export const cluster: Command<[], { watch?: true }> = {
 async function readStatus(invocation: Invocation): Promise<ClusterView> {
   const status = await fillInNames(invocation, await invocation.status());
   const launched = invocation.launcher?.services().all ?? [];
-  return { ...status, nodes: status.nodes.map((view) => withProcessState(launched, view)) };
+  const validity = readFileValidity(invocation.settings.tls?.files.certificate ?? null);
+  const ownWarning = checkValidity('this client', validity, Date.now());
+  return {
+    ...status,
+    nodes: status.nodes.map((view) => withProcessState(launched, view)),
+    certificateWarning: mergeWarnings([status.certificateWarning, ownWarning]),
+  };
 }
 
 /** The cluster sees only that a node does not answer. A launcher knows whether its process is paused or has ended. */
@@ -244,6 +256,8 @@ function printStatus({ print, cli }: Invocation, status: ClusterView): ExitCode 
   } else {
     print.table(COLUMNS, formatRows(status));
   }
+  if (status.certificateWarning !== undefined)
+    print.note(`warning: ${describeWarning(status.certificateWarning, status.clockMs)}`);
   if (status.conflict !== undefined)
     for (const line of describeConflict(status.conflict)) print.note(line);
   else if (!status.health.serves) print.note(adviseOnOutage(status));

@@ -17,7 +17,12 @@ import { nodeProfiles, proxyProfiles, TlsProblem } from '#runtime/tls/index.js';
 import { shellQuote } from '#core/text/shell-quote.js';
 import type { Invocation } from '../invocation.js';
 import { checkArchive } from '../doctor/archive.js';
-import { checkCertificates, tryLoadProfiles, type Profiles } from '../doctor/certificates.js';
+import {
+  checkCertificates,
+  checkClusterCertificates,
+  tryLoadProfiles,
+  type Profiles,
+} from '../doctor/certificates.js';
 import {
   queryStatus,
   checkClock,
@@ -165,6 +170,7 @@ async function checkCluster(invocation: Invocation, plan: CheckPlan): Promise<Do
   const findings = [
     ...(answers === null ? [CLUSTER_SKIPPED] : checkAnswers(plan, answers, view)),
     ...(view === null ? [] : [...checkHealth(view), ...checkNonMembers(view, format)]),
+    ...checkClusterCertificates((answers ?? []).map((answer) => answer.view)),
   ];
   // Only a client asks the proxies.
   if (answers !== null && view !== null && plan.expected === null)

@@ -1,5 +1,14 @@
 /** The TLS checks of `relevo doctor`. They find invalid files, and certificates and CAs that expire soon. */
 import type { X509Certificate } from 'node:crypto';
+import type { ClusterView } from '#runtime/rpc/admin/admin.js';
+import {
+  adviseRenewal,
+  checkValidity,
+  daysLeft,
+  describeExpiry,
+  mergeWarnings,
+  type Validity,
+} from '#core/diagnostics/certificate-expiry.js';
 import { readMaterial, TlsProblem, type NodeProfiles, type Profile } from '#runtime/tls/index.js';
 import { badFinding, warnFinding, okFinding, type Finding } from './finding.js';
 
@@ -7,8 +16,6 @@ import { badFinding, warnFinding, okFinding, type Finding } from './finding.js';
 export type Profiles = Pick<NodeProfiles, 'client'> & Partial<NodeProfiles>;
 
 const ROLES = ['peer', 'server', 'client', 'cluster'] as const;
-const DAY_MS = 86_400_000;
-const WARNING_DAYS = 14;
 /** The warning for a certificate authority (CA) comes earlier, because a rotation updates every host three times. */
 const AUTHORITY_WARNING_DAYS = 90;
 const INVALID_FILES_REMEDY =
@@ -42,6 +49,19 @@ export function checkCertificates(profiles: Profiles | TlsProblem): Finding[] {
   ];
 }
 
+/** Reports the certificates that the processes of the cluster warn of. `views` has the answer of each process. */
+export function checkClusterCertificates(views: readonly (ClusterView | null)[]): Finding[] {
+  const warning = mergeWarnings(views.map((view) => view?.certificateWarning));
+  if (warning === undefined) return [];
+  return [
+    warnFinding(
+      'certificates of the cluster',
+      describeExpiry(warning, Date.now()),
+      adviseRenewal(warning),
+    ),
+  ];
+}
+
 function haveSameFiles({ files: a }: Profile, { files: b }: Profile): boolean {
   return a.authority === b.authority && a.certificate === b.certificate;
 }
@@ -49,9 +69,9 @@ function haveSameFiles({ files: a }: Profile, { files: b }: Profile): boolean {
 function checkProfile(role: string, profile: Profile): Finding[] {
   const label = `${role} certificate`;
   try {
-    const { expiresAt, authorities } = readMaterial(profile);
+    const { validity, authorities } = readMaterial(profile);
     return [
-      checkExpiry(label, expiresAt),
+      checkExpiry(label, validity),
       ...checkAuthorities(`authority of the ${label}`, authorities),
     ];
   } catch (error) {
@@ -60,24 +80,18 @@ function checkProfile(role: string, profile: Profile): Finding[] {
   }
 }
 
-const daysUntil = (ms: number): number => Math.floor((ms - Date.now()) / DAY_MS);
-
-/** `expiresAt` is null for a client that uses TLS without a certificate of its own. */
-function checkExpiry(label: string, expiresAt: number | null): Finding {
-  if (expiresAt === null) return okFinding(label, 'none; connections are encrypted');
-  const days = daysUntil(expiresAt);
-  const detail = `valid for ${days} days`;
-  if (days >= WARNING_DAYS) return okFinding(label, detail);
-  return warnFinding(
-    label,
-    detail,
-    'renew it, for example with `relevo certs DIR`, and copy the new files to this host',
-  );
+/** `validity` is null for a client that uses TLS without a certificate of its own. */
+function checkExpiry(label: string, validity: Validity | null): Finding {
+  if (validity === null) return okFinding(label, 'none; connections are encrypted');
+  const detail = `valid for ${daysLeft(validity.expiresAt, Date.now())} days`;
+  const warning = checkValidity(label, validity, Date.now());
+  if (warning === undefined) return okFinding(label, detail);
+  return warnFinding(label, detail, adviseRenewal(warning));
 }
 
 function checkAuthorities(label: string, authorities: readonly X509Certificate[]): Finding[] {
   if (authorities.length === 0) return [];
-  const days = authorities.map(({ validTo }) => daysUntil(Date.parse(validTo)));
+  const days = authorities.map(({ validTo }) => daysLeft(Date.parse(validTo), Date.now()));
   // Relevo's own files have two CAs only during a rotation. Other files may be bundles, where an old CA is harmless.
   const areFromRelevo = authorities.every(({ subject }) =>
     /^CN=relevo (peer|client)s$/.test(subject),

@@ -2,6 +2,8 @@
  * Implements the gRPC service relevo.v1.Admin, which the `relevo` command and the proxies call. Every node
  * describes the cluster as it sees it. None of these calls needs a leader.
  */
+import { mergeWarnings } from '#core/diagnostics/certificate-expiry.js';
+import type { NodeState } from '#core/envelope/frames.js';
 import { type NodeId, allMembers } from '#core/raft/index.js';
 import type { AdminServer, ClusterResponse, MemberList } from '#proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
@@ -21,6 +23,8 @@ export interface AdminDependencies {
   readonly replica: Replica;
   readonly peers: Peers;
   readonly operators: Operators;
+  /** Adds what only the process knows to the state of the replica. */
+  readonly completeState: (state: NodeState) => NodeState;
   /** The TLS identity for calls that are forwarded to another node, or null without TLS. */
   readonly identity: TlsIdentity | null;
 }
@@ -84,15 +88,16 @@ function describeCluster(dependencies: AdminDependencies): ClusterResponse {
     queued: 0,
     clockMs: Date.now(),
     servedBy: name,
+    certificateWarning: mergeWarnings(nodes.map(({ state }) => state?.certificateWarning)),
   };
 }
 
 type NodeView = Omit<ReportedNode, 'address'>;
 
-function describeSelf({ replica, peers }: AdminDependencies): NodeView {
+function describeSelf({ replica, completeState }: AdminDependencies): NodeView {
   const { readsServed, staleReadsServed, proposed } = replica.counters;
   const reads = readsServed + staleReadsServed;
-  const state = peers.withProblems(replica.state());
+  const state = completeState(replica.state());
   return { state, connected: true, silentMs: 0, reads, writes: proposed };
 }
 

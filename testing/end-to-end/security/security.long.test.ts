@@ -2,6 +2,7 @@
 import './trust-boundary.topic.js';
 import './certificate-users.topic.js';
 import './rotation.topic.js';
+import './certificate-expiry.topic.js';
 import './own-certificates.topic.js';
 import './file-modes.topic.js';
 import './data-browser.topic.js';

@@ -163,6 +163,8 @@ export interface NodeState {
   connectionProblems?: ConnectionProblems | undefined;
   /** Present while a certificate of the node is near its end, or has expired. The process adds this field too. */
   certificateWarning?: CertificateWarning | undefined;
+  /** The wall clock when the process sent this state, in ms since 1970. */
+  clockMs?: number | undefined;
   /**
    * Identifies the history of the data, to tell a wiped cluster from the earlier cluster. The value is 0 until the
    * origin is known.

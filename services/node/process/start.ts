@@ -212,6 +212,7 @@ async function startLocked(
   const operators: Operators = new Operators(replica, handle, options.audit);
   const completeState = (state: NodeState): NodeState => ({
     ...peers.withProblems(state),
+    clockMs: Date.now(),
     certificateWarning: checkIdentities(config.name, Object.values(identities)),
   });
   const admin = { config, replica, peers, operators, completeState };

@@ -44,6 +44,8 @@ export interface BackendStatus extends ServerReadings {
   readonly nonMembers?: string;
   /** All clusters, if the nodes belong to several clusters. Otherwise the list is empty. */
   readonly conflict?: SeenCluster[];
+  /** Returns how far the node's wall clock is ahead of the proxy's, if the node has reported it. */
+  clockAheadMs?(node: number): number | undefined;
   /** Returns the name that the node has reported, or an empty string. */
   reportedName(node: number): string;
   /** Returns the reported name, or else a name that is made from the id. */

@@ -34,6 +34,7 @@ export function clusterView(
       connected,
       reads,
       writes,
+      clockAheadMs: backend.clockAheadMs?.(id),
     };
   });
   const servedId = nodes.some(({ connected }) => connected) ? backend.clusterId : '';

@@ -77,7 +77,7 @@ describe('relevo doctor', () => {
       'peer certificate',
       'disk space',
       'disk latency',
-      'clock of bob',
+      'clocks',
       'health',
       'releases',
     ]) {
@@ -91,9 +91,9 @@ describe('relevo doctor', () => {
     async (kind) => {
       const { status, found } = await doctor({}, kind);
       expectAllWell(status, found);
-      const clocks = found.filter(({ what }) => what.startsWith('clock of'));
-      expect(clocks).toHaveLength(kind === 'client' ? 1 : 3);
-      for (const { seen } of clocks) expect(seen).toMatch(/from the clock of this host/);
+      expect(named(found, 'clocks')?.seen).toBe(
+        `ada, bob, cy${kind === 'client' ? ', proxy' : ''} and this host agree`,
+      );
       const skipped = found.filter(({ grade }) => grade === 'skipped').map(({ what }) => what);
       expect(skipped).toEqual(kind === 'client' ? ['list of nodes', 'archive'] : []);
     },
@@ -131,7 +131,7 @@ describe('relevo doctor', () => {
     expect(status).toBe(6);
     expect(named(found, 'cluster')).toMatchObject({ grade: 'bad' });
     expect(named(found, 'port for clients of cy')?.seen).toMatch(/connection refused/);
-    expect(named(found, 'clock of cy')?.grade).toBe('skipped');
+    expect(named(found, 'clocks')?.seen).toBe('ada, bob and this host agree');
     expect(named(found, 'node cy')).toMatchObject({ grade: 'bad', seen: 'unreachable' });
     expect(named(found, 'health')?.seen).toContain('one more failure stops writes');
   });

@@ -3,8 +3,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Cluster } from '#tools/cluster/index.js';
-import { ownCluster, temporaryDirectory, until } from '../fixture.js';
-import { logOf } from '../processes.js';
+import { idleCluster, ownCluster, temporaryDirectory, until } from '../fixture.js';
+import { changeSettings, logOf } from '../processes.js';
 import { NO_PROBLEMS, problemsOf, startLoad, untilMoreWrites } from './load.js';
 
 /** A module that a process loads first. It makes the wall clock alternate: right, a day fast, right, a day slow... */
@@ -52,5 +52,19 @@ describe('wall clocks', () => {
     await untilMoreWrites(load);
     expect(await problemsOf(load, cluster)).toEqual(NO_PROBLEMS);
     expect(await termsOf(cluster)).toEqual(before);
+  });
+
+  test('that differ get a warning on a host that reaches only the proxy', async () => {
+    const preload = join(temporaryDirectory(), 'slow-clock.mjs');
+    writeFileSync(preload, 'const { now } = Date; Date.now = () => now() - 3_600_000;');
+    const { cluster, relevo } = await idleCluster({});
+    for (const node of cluster.nodes.filter(({ name }) => name === 'cy'))
+      changeSettings(node, { NODE_OPTIONS: `--import=${pathToFileURL(preload).href}` });
+    await cluster.startAll();
+    await cluster.waitUntilReady();
+    expect((await relevo('cluster')).err).toMatch(/warning: the clocks differ .* cy -36\d\d\b/);
+    expect((await relevo('doctor')).out).toMatch(/warn {2}clocks: .* cy -36\d\d\b/);
+    await cluster.kill('cy');
+    await until('the warning ends', async () => (await relevo('cluster')).err === '');
   });
 });

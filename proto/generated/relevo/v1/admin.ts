@@ -80,6 +80,8 @@ export interface NodeView {
   problemText: string;
   /** True if the node is healthy and may vote, so that it counts towards the majority that writes need. */
   counts: boolean;
+  /** How far the node's wall clock was ahead of the answering proxy's, in its last reports. Negative if it was behind. */
+  clockAheadMs?: number | undefined;
 }
 
 export interface ClusterResponse {
@@ -484,6 +486,7 @@ function createBaseNodeView(): NodeView {
     problem: '',
     problemText: '',
     counts: false,
+    clockAheadMs: undefined,
   };
 }
 
@@ -515,6 +518,9 @@ export const NodeView: MessageFns<NodeView> = {
     }
     if (message.counts !== false) {
       writer.uint32(72).bool(message.counts);
+    }
+    if (message.clockAheadMs !== undefined) {
+      writer.uint32(81).double(message.clockAheadMs);
     }
     return writer;
   },
@@ -602,6 +608,14 @@ export const NodeView: MessageFns<NodeView> = {
             }
 
             message.counts = reader.bool();
+            continue;
+          }
+          case 10: {
+            if (tag !== 81) {
+              break;
+            }
+
+            message.clockAheadMs = reader.double();
             continue;
           }
         }

@@ -330,6 +330,8 @@ export interface NodeState {
   lastWriteMs?: number | undefined;
   /** Present while a certificate of this node is near its end, or has expired. */
   certificateWarning?: CertificateWarning | undefined;
+  /** The node's wall clock when it sent this state, in milliseconds since 1970. Members of etcd do not report this. */
+  clockMs?: number | undefined;
 }
 
 /** Why a process cannot connect to nodes. */
@@ -1240,6 +1242,7 @@ function createBaseNodeState(): NodeState {
     keys: undefined,
     lastWriteMs: undefined,
     certificateWarning: undefined,
+    clockMs: undefined,
   };
 }
 
@@ -1346,6 +1349,9 @@ export const NodeState: MessageFns<NodeState> = {
     }
     if (message.certificateWarning !== undefined) {
       CertificateWarning.encode(message.certificateWarning, writer.uint32(482).fork()).join();
+    }
+    if (message.clockMs !== undefined) {
+      writer.uint32(488).uint64(message.clockMs);
     }
     return writer;
   },
@@ -1633,6 +1639,14 @@ export const NodeState: MessageFns<NodeState> = {
             }
 
             message.certificateWarning = CertificateWarning.decode(reader, reader.uint32());
+            continue;
+          }
+          case 61: {
+            if (tag !== 488) {
+              break;
+            }
+
+            message.clockMs = longToNumber(reader.uint64());
             continue;
           }
         }

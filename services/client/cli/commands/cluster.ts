@@ -1,4 +1,5 @@
 /** `relevo cluster` shows the role, health and log indexes of each node. Its exit code reports the cluster's health. */
+import { offsetOfAnswer } from '#core/diagnostics/clock-offset.js';
 import {
   checkValidity,
   describeWarning,
@@ -6,6 +7,7 @@ import {
 } from '#core/diagnostics/certificate-expiry.js';
 import { readFileValidity } from '#runtime/tls/index.js';
 import { healthText, isHalted, type ClusterView } from '#runtime/rpc/admin/admin.js';
+import { CLOCK_REMEDY, describeClockSkew, listClocks } from '../cluster/clock-skew.js';
 import { connectionCauses } from '../cluster/connection-causes.js';
 import { explainFailover, explainTimeouts } from '../cluster/failover-text.js';
 import type { NodeView } from '#proto/generated/relevo/v1/admin.js';
@@ -85,14 +87,23 @@ export const cluster: Command<[], { watch?: true }> = {
   },
 };
 
-async function readStatus(invocation: Invocation): Promise<ClusterView> {
-  const status = await fillInNames(invocation, await invocation.status());
+interface Status extends ClusterView {
+  /** How far the wall clock of the answering process is ahead of this host's. */
+  readonly clockAheadMs: number;
+}
+
+async function readStatus(invocation: Invocation): Promise<Status> {
+  const sentAt = Date.now();
+  const answer = await invocation.status();
+  const clockAheadMs = offsetOfAnswer(answer.clockMs, sentAt, Date.now());
+  const status = await fillInNames(invocation, answer);
   const launched = invocation.launcher?.services().all ?? [];
   const validity = readFileValidity(invocation.settings.tls?.files.certificate ?? null);
   const ownWarning = checkValidity('this client', validity, Date.now());
   return {
     ...status,
     nodes: status.nodes.map((view) => withProcessState(launched, view)),
+    clockAheadMs,
     certificateWarning: mergeWarnings([status.certificateWarning, ownWarning]),
   };
 }
@@ -244,7 +255,7 @@ function failoverLines(view: ClusterView): readonly string[] {
   );
 }
 
-function printStatus({ print, cli }: Invocation, status: ClusterView): ExitCode {
+function printStatus({ print, cli }: Invocation, status: Status): ExitCode {
   if (print.format === 'json') {
     print.json({ ...status, nodes: status.nodes.map(nodeJson) });
   } else if (print.format === 'ndjson') {
@@ -256,6 +267,8 @@ function printStatus({ print, cli }: Invocation, status: ClusterView): ExitCode 
   } else {
     print.table(COLUMNS, formatRows(status));
   }
+  const skew = describeClockSkew(listClocks(status, status.clockAheadMs));
+  if (skew !== null) print.note(`warning: ${skew}; ${CLOCK_REMEDY}`);
   if (status.certificateWarning !== undefined)
     print.note(`warning: ${describeWarning(status.certificateWarning, status.clockMs)}`);
   if (status.conflict !== undefined)

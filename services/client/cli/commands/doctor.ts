@@ -25,7 +25,7 @@ import {
 } from '../doctor/certificates.js';
 import {
   queryStatus,
-  checkClock,
+  checkClocks,
   checkHealth,
   checkIdentity,
   checkNonMembers,
@@ -214,15 +214,11 @@ function combineAnswers(
 }
 
 function checkAnswers(
-  { targets, expected }: CheckPlan,
+  { expected }: CheckPlan,
   answers: readonly Answer[],
   cluster: ClusterView | null,
 ): Finding[] {
-  const findings = answers.map((answer, at) => {
-    const name = targets[at]?.name ?? '';
-    if (answer.view !== null) return checkClock(name, answer);
-    return skippedFinding(`clock of ${name}`, 'it does not answer');
-  });
+  const findings = [checkClocks(answers)];
   if (answers.every(({ view }) => view === null)) {
     const [first] = answers;
     findings.push(

@@ -2,6 +2,7 @@
  * The cluster checks of `relevo doctor`. They read the status of each process, and find clock skew, settings that name
  * another cluster, unhealthy nodes, a full quota and mixed releases.
  */
+import { offsetOfAnswer } from '#core/diagnostics/clock-offset.js';
 import { matchesCluster } from '#core/identity/cluster-id.js';
 import { clustersWithData } from '#core/identity/seen-clusters.js';
 import {
@@ -13,6 +14,7 @@ import {
   type NodeConfig,
 } from '#runtime/config/index.js';
 import { shellQuote } from '#core/text/shell-quote.js';
+import { CLOCK_REMEDY, describeClockSkew, listClocks } from '../cluster/clock-skew.js';
 import { connectionCauses } from '../cluster/connection-causes.js';
 import {
   healthText,
@@ -26,11 +28,9 @@ import { adviseOnOutage, describeConflict } from '../cluster/outage-advice.js';
 import { describeQuotaUsage } from '../cluster/quota-usage.js';
 import { ExitCode, exitCodeForHealth } from '../exit-code.js';
 import type { StatusReader } from '../environment.js';
-import { badFinding, warnFinding, okFinding, type Finding } from './finding.js';
+import { badFinding, warnFinding, okFinding, skippedFinding, type Finding } from './finding.js';
 import { checkHistory } from './history.js';
 import { retryIfSlow } from './slow-server.js';
-
-const CLOCK_SKEW_MS_MAX = 2_000;
 
 export type ExpectedCluster = Pick<NodeConfig, 'clusterName' | 'nodes'>;
 
@@ -50,8 +50,7 @@ export async function queryStatus(status: StatusReader, address: string): Promis
     return await retryIfSlow(address, async (timeoutMs) => {
       const sentAt = Date.now();
       const view = await status.read(timeoutMs);
-      // As in NTP, this assumes that the process read its clock in the middle of the round trip.
-      const aheadMs = view.clockMs - (sentAt + Date.now()) / 2;
+      const aheadMs = offsetOfAnswer(view.clockMs, sentAt, Date.now());
       return { view, failure: '', aheadMs };
     });
   } catch (error) {
@@ -62,14 +61,16 @@ export async function queryStatus(status: StatusReader, address: string): Promis
   }
 }
 
-/** Checks the clock skew. `name` is the process that answered, for example `node 6787`. */
-export function checkClock(name: string, { aheadMs }: Answer): Finding {
-  const subject = `clock of ${name}`;
-  const detail = `differs by ${(Math.abs(aheadMs) / 1_000).toFixed(1)} s from the clock of this host`;
-  if (Math.abs(aheadMs) <= CLOCK_SKEW_MS_MAX) return okFinding(subject, detail);
-  const remedy =
-    'synchronise both clocks with NTP; certificates and log times depend on them, consensus does not';
-  return warnFinding(subject, detail, remedy);
+/** Compares the clocks of this host, of the processes that answered, and of the nodes behind a proxy that answered. */
+export function checkClocks(answers: readonly Answer[]): Finding {
+  const clocks = answers.flatMap(({ view, aheadMs }) =>
+    view === null ? [] : listClocks(view, aheadMs),
+  );
+  if (clocks.length === 0) return skippedFinding('clocks', 'no process answers');
+  const skew = describeClockSkew(clocks);
+  if (skew !== null) return warnFinding('clocks', skew, CLOCK_REMEDY);
+  const names = [...new Set(clocks.map(({ name }) => name))];
+  return okFinding('clocks', `${names.join(', ')} and this host agree`);
 }
 
 /** Returns the name of a node, if any answer has it. */

@@ -3,6 +3,7 @@
  * events of the router. The proxy starts with the setting NODES, and then follows the list of members that the nodes
  * report. The proxy keeps dialling the other nodes of NODES, because those nodes may return as a second cluster.
  */
+import { ClockOffset } from '#core/diagnostics/clock-offset.js';
 import {
   endpointText,
   formatNodeList,
@@ -44,6 +45,8 @@ export class Nodes implements Backend, BackendStatus {
   readonly #dialers = new Map<number, NodeDialer>();
   /** The names of all nodes that were ever connected. */
   readonly #nodeNames = new Map<number, string>();
+  /** Each connection starts a new measurement. */
+  readonly #clockOffsets = new Map<number, ClockOffset>();
   #members: readonly NodeAddress[];
   /** The reported member lists that contradict NODES. Each list is logged once. */
   readonly #loggedConflicts = new Set<string>();
@@ -177,6 +180,10 @@ export class Nodes implements Backend, BackendStatus {
     return this.#nodeNames.get(node) ?? `node-${node}`;
   }
 
+  clockAheadMs(node: number): number | undefined {
+    return this.#clockOffsets.get(node)?.aheadMs;
+  }
+
   reportedName(node: number): string {
     return this.#nodeNames.get(node) ?? '';
   }
@@ -220,12 +227,15 @@ export class Nodes implements Backend, BackendStatus {
   }
 
   #onConnected(node: number, welcome: Welcome): void {
+    this.#clockOffsets.set(node, new ClockOffset());
     this.sessionTimeoutMs = welcome.sessionTimeoutMs;
     this.#nodeNames.set(node, welcome.name);
     this.#clusterIdentity.connect(node, welcome);
   }
 
   #onState(node: number, state: NodeState): void {
+    if (state.clockMs !== undefined)
+      this.#clockOffsets.get(node)?.add(state.clockMs - Date.now(), performance.now());
     const hasNewMembers = this.#clusterIdentity.receiveState(node, state, performance.now());
     if (hasNewMembers) this.#followMembers(state.members);
   }

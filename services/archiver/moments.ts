@@ -66,7 +66,7 @@ export function* readMoment<Item>(
     }
   }
   const beginning = nextBase === null ? '' : describePosition(nextBase);
-  const why = `it begins at revision ${beginning}. Give that revision, or a later moment`;
+  const why = `it begins at revision ${beginning}. Give a later revision or time`;
   throw refusal ?? missingMoment(archive, moment, why);
 }
 

@@ -121,7 +121,7 @@ const ALLOWED = [
   ],
   [
     'dashboard',
-    ['simulator', 'core/events', 'runtime/folders', MESSAGES],
+    ['simulator', 'core/diagnostics', 'core/events', 'runtime/folders', MESSAGES],
     'The dashboard gets live data over HTTP, and runs the simulator for everything else.',
   ],
   [
@@ -136,7 +136,7 @@ const ALLOWED = [
   ]),
   [
     'deploy',
-    ['runtime', 'core/events', 'core/identity', 'core/text', MESSAGES],
+    ['runtime', 'core/diagnostics', 'core/events', 'core/identity', 'core/text', MESSAGES],
     'A deployment installs the package, and does not load the services.',
   ],
 ];

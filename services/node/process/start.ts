@@ -201,8 +201,7 @@ async function startLocked(
   names = { get: (node) => replica.nameOf(node) ?? `node ${node}` };
 
   const keysFile = new KeysFile(config.dataDirectory, replica, lock, log);
-  const peersConfig = { ...config, incarnation };
-  const peers: Peers = new Peers(servers.peers, peersConfig, replica, {
+  const peers: Peers = new Peers(servers.peers, { ...config, incarnation }, replica, {
     identity: identities.peerClient,
     names: await openAddressCache(config.dataDirectory, log),
     event: handle,
@@ -210,11 +209,8 @@ async function startLocked(
     log,
   });
   const operators: Operators = new Operators(replica, handle, options.audit);
-  const completeState = (state: NodeState): NodeState => ({
-    ...peers.withProblems(state),
-    clockMs: Date.now(),
-    certificateWarning: checkIdentities(config.name, Object.values(identities)),
-  });
+  const completeState = (state: NodeState) =>
+    addClockAndWarning(peers.withProblems(state), identities);
   const admin = { config, replica, peers, operators, completeState };
   servers.clients.addService(AdminService, adminService({ ...admin, identity: identities.client }));
   const observer = observerService({ ...config, operators, observation, faultInjector });
@@ -319,6 +315,12 @@ function createNetwork(
     unread: (connection) => clients.unread(connection),
     publish: (state) => clients.publish(later().completeState(state)),
   };
+}
+
+/** Adds the wall clock at the moment of sending, and the warning about the node's certificates. */
+function addClockAndWarning(state: NodeState, identities: Identities): NodeState {
+  const certificateWarning = checkIdentities(state.name, Object.values(identities));
+  return { ...state, clockMs: Date.now(), certificateWarning };
 }
 
 function reportFaults(

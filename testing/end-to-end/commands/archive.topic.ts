@@ -93,6 +93,22 @@ describe('the archive', () => {
       await expect(bench.restore(1e9)).rejects.toThrow('it ends at revision');
     });
 
+    test.each([
+      ['a changed key', 'set app/m wrong', 'app/m', 'use an archive'],
+      ['a deleted key', 'del app/m', 'app/m', 'one deleted key'],
+      ['a prefix', 'set app/m wrong', 'app/', 'many keys'],
+    ])('the advice of undo about an archive brings back %s', async (_name, mistake, key, label) => {
+      await write('app/m', 'good');
+      const time = await takeTime();
+      await bench.run(mistake);
+      await compact(await write('other', 'stays'));
+      const { err } = await bench.run(`undo ${key}`);
+      const [, advice = ''] = new RegExp(`${label}: relevo (.*)`).exec(err) ?? [];
+      const line = advice.replace('MOMENT', time).replace('LOCATION', 'ARCHIVE');
+      expect(await bench.run(`${line} --yes`)).toMatchObject({ status: 0 });
+      expect((await client.get('app/m'))?.text).toBe('good');
+    });
+
     // A backup of etcd is its own snapshot, and its leases belong to no key.
     if (!isEtcd) {
       test('a backup and the archive restore each key that is rewritten all the time, with its deadline', async () => {

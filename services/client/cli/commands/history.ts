@@ -7,7 +7,12 @@ import { FIRST_REVISION, momentOption, resolveStart, type Moment } from '../mome
 import { parsePositiveNumber } from '../option-values.js';
 import { formatBytes } from '../output/bytes.js';
 import { changeJson, pairJson } from '../output/results.js';
-import { listRevisions, type RevisionList, type StampedRevision } from '../undo/revision-list.js';
+import {
+  listRevisions,
+  readBounds,
+  type RevisionList,
+  type StampedRevision,
+} from '../undo/revision-list.js';
 import { describeChange, describeOldest, printRevisionTable } from '../undo/revision-table.js';
 import type { Scope } from '../undo/scope.js';
 import { formatUndo } from '../undo/undo-command.js';
@@ -40,7 +45,8 @@ export const history: Command<
     const prefix = invocation.key(argument);
     const options = { limit, diff, from: await resolveStart(invocation, from) };
     const scope = exact ? { key: prefix } : { prefix };
-    const list = await listRevisions(invocation, scope, options);
+    const bounds = await readBounds(invocation, scope);
+    const list = await listRevisions(invocation, scope, bounds, options);
     const { revisions } = list;
     if (print.format === 'json') print.json({ ...list, revisions: revisions.map(revisionJson) });
     else if (print.format !== 'table') for (const each of revisions) print.json(revisionJson(each));

@@ -1,5 +1,7 @@
 /** `undo`, `import` and the question of `del`, on a node in memory. Its first write has revision 2. */
 import { copyFileSync, existsSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { jest } from '@jest/globals';
+import { RequestKind } from '#core/envelope/frames.js';
 import { unknownNodeState } from '#runtime/rpc/admin/admin.js';
 import { WINDOWS_ENCODINGS } from '#runtime/text/testing/encodings.js';
 import type { RelevoClient } from '../../index.js';
@@ -142,6 +144,44 @@ describe('beside a program that holds locks, the offered choices undo', () => {
     expect(await state()).toBe(expected);
   });
 });
+
+describe('the menu of an existing key', () => {
+  test('has the changes and choices that a replay finds, but opens no watch', async () => {
+    for (const pairs of ['a=1', 'b=1', 'a=2 b=2']) await write(pairs);
+    for (const value of ['3', '4']) await client.put('a', value, { ttl: 600 });
+    for (const pairs of ['a=5', 'a=6', 'b=3']) await write(pairs);
+    const { out } = await run('undo a');
+    expect(world.node.requests.map(({ kind }) => kind)).not.toContain(RequestKind.watch);
+    expect(out).toContain('changed a = 5 -> 6');
+    expect(out).toBe((await run('undo --prefix a')).out.replaceAll('--prefix ', ''));
+  });
+
+  test('reads only the newest versions of a busy key', async () => {
+    await Promise.all(Array.from({ length: 110 }, () => client.put('a', '')));
+    expect((await run('undo a')).out).toContain('Undo the last 100 changes');
+  });
+
+  test('names a command that shows its value before a deletion', async () => {
+    for (const line of ['set a lost', 'del a', 'set a default']) await run(line);
+    const { err } = await run('undo a');
+    expect((await run(err.split(': relevo ').at(-1) ?? '')).out).toContain('deleted a = lost');
+  });
+});
+
+test.each(['a', '--prefix a'])(
+  'undo %s says how far the history reaches before it searches for a deleted key',
+  async (words) => {
+    for (const line of ['set a 1', 'del a']) await run(line);
+    const notesBeforeSearch: unknown[] = [];
+    jest.spyOn(world.stderr, 'write').mockImplementation((text) => {
+      if (world.node.requests.every(({ kind }) => kind !== RequestKind.watch))
+        notesBeforeSearch.push(text);
+      return true;
+    });
+    expect((await run(`undo ${words}`)).out).toContain('deleted a = 1');
+    expect(notesBeforeSearch).toEqual(['The history is complete: nothing is compacted.\n']);
+  },
+);
 
 test('a busy writer does not hide a deletion', async () => {
   await write('a=1');
@@ -349,7 +389,7 @@ test.each(['undo --rev 3 --yes', 'undo session/', 'undo'])(
 test('the menu of a new key does not speak of going back to an empty store', async () => {
   await write('a=1');
   expect((await run('undo a')).err).toBe(
-    'To see more, also keys with a lease: relevo history a --diff\n',
+    'To see more, also values with a lease or before a deletion: relevo history a --diff\n',
   );
 });
 

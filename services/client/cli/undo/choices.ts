@@ -5,17 +5,14 @@ import { adviseOnLeases, LEASED_KEYS_MAX } from './leased-keys.js';
 import type { Mistake } from './mistake.js';
 import { hasLease } from './plan.js';
 import { formatKeyCount, formatKey } from './preview.js';
-import { listRevisions, type StampedRevision } from './revision-list.js';
-import { describeOldest, printRevisionTable } from './revision-table.js';
+import { findRecentChanges } from './recent-changes.js';
+import type { StampedRevision } from './revision-list.js';
+import { printRevisionTable } from './revision-table.js';
 import type { Scope } from './scope.js';
-import { formatHistory, formatUndo } from './undo-command.js';
-import { FIRST_REVISION } from '../moment.js';
+import { formatUndo } from './undo-command.js';
 
 const SHOWN_REVISIONS = 10;
 const SHOWN_KEYS = 2;
-/** The choices come from this many of the newest revisions, and from this many that deleted keys. */
-const SEARCHED_CHANGES = 1_000;
-const SEARCHED_DELETIONS = 20_000;
 /** A longer pause ends a burst (see `lastBurst`). etcd records no times, so the distance in revisions decides there. */
 const BURST_GAP = { ms: 60_000, revisions: 100 };
 
@@ -27,18 +24,10 @@ export interface Choice {
   readonly revisions: readonly StampedRevision[];
 }
 
-/** Prints the changes and the choices. A key that has no changes is taken as a prefix. */
-export async function offerChoices(invocation: Invocation, scope: Scope): Promise<Choice[]> {
+/** Prints the changes and the choices. */
+export async function offerChoices(invocation: Invocation, given: Scope): Promise<Choice[]> {
   const { print } = invocation;
-  const search = { from: FIRST_REVISION, diff: false, onlyUndoable: true };
-  const list = await listRevisions(invocation, scope, { ...search, limit: SEARCHED_CHANGES });
-  const { revisions } = list;
-  if (revisions.length === 0 && 'key' in scope)
-    return offerChoices(invocation, { prefix: scope.key });
-  // A second search finds the deletions that many later writes have pushed out of the first list.
-  const onlyDeletions = { ...search, limit: SEARCHED_DELETIONS, only: 'deletes' } as const;
-  const searched = list.more ? await listRevisions(invocation, scope, onlyDeletions) : list;
-  const deletions = searched.revisions.filter(({ counts }) => counts.deleted > 0);
+  const { scope, revisions, deletions, notes } = await findRecentChanges(invocation, given);
   const choices = findChoices(scope, revisions, deletions);
   const offers = await Promise.all(choices.map((choice) => toOffer(invocation, choice)));
   if (print.isJson) {
@@ -46,10 +35,9 @@ export async function offerChoices(invocation: Invocation, scope: Scope): Promis
     return choices;
   }
   if (revisions.length === 0)
-    print.note('The history has no change of such a key without a lease.');
+    print.note('No recent change of such a key without a lease was found.');
   else printRevisionTable(invocation, revisions.slice(-SHOWN_REVISIONS));
-  if (list.oldest.revision > FIRST_REVISION) print.note(describeOldest(list));
-  print.note(`To see more, also keys with a lease: ${formatHistory(invocation, scope)}`);
+  for (const note of notes) print.note(note);
   for (const [at, { text, advice, command }] of offers.entries()) {
     print.line(`${at + 1}. ${text}`);
     for (const line of advice ?? []) print.line(`   ${line}`);
@@ -59,8 +47,6 @@ export async function offerChoices(invocation: Invocation, scope: Scope): Promis
     print.note(
       'For another row, use --rev with its revision. --since also undoes all rows after it.',
     );
-  if (revisions.length === 0 && list.oldest.revision > FIRST_REVISION)
-    print.note('For an older mistake, add --since and --archive, or import a backup.');
   return choices;
 }
 

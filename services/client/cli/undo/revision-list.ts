@@ -1,5 +1,6 @@
 /** Finds the newest revisions that changed some keys, with their times and users, for `history` and `undo`. */
-import type { Change, KeySelector, RevisionStamp } from '../../index.js';
+import type { Change, KeySelector, Pair, RevisionKey, RevisionStamp } from '../../index.js';
+import { toPutChange } from '../../library/results.js';
 import { nullIf } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { FIRST_REVISION, NEWEST_REVISION } from '../moment.js';
@@ -12,6 +13,7 @@ const SAMPLE_CHANGES = 3;
 const WINDOW_GROWTH = 4;
 /** A step of `searchLateChange` grows by this share of the distance. Larger steps would miss keys that existed only briefly. */
 const STEP_GROWTH = 1 / 8;
+const NO_CHANGES = { created: 0, changed: 0, deleted: 0 } as const;
 
 interface RevisionSummary {
   readonly revision: number;
@@ -22,11 +24,15 @@ interface RevisionSummary {
 /** The changes of a revision, with its time and its user. */
 export type StampedRevision = RevisionSummary & RevisionStamp;
 
-export interface RevisionList {
+/** How far the history reaches. */
+export interface HistoryBounds {
   /** The newest revision of the cluster. */
   readonly revision: number;
   /** The oldest revision that can be read. */
   readonly oldest: Pick<RevisionStamp, 'revision' | 'time'>;
+}
+
+export interface RevisionList extends HistoryBounds {
   /** Whether `limit` has left out older revisions. */
   readonly more: boolean;
   /** The revisions in order, the newest last. */
@@ -48,29 +54,75 @@ export function actionOf(change: Change): 'created' | 'changed' | 'deleted' {
   return change.pair.version === 1 ? 'created' : 'changed';
 }
 
+/** The user must have the right to read `keys`. */
+export async function readBounds(
+  invocation: Invocation,
+  keys: KeySelector,
+): Promise<HistoryBounds> {
+  const { oldest, revision } =
+    (await describe(invocation, [])) ?? (await searchBounds(invocation, keys));
+  const described = await describe(invocation, [{ revision: oldest }]);
+  return { revision, oldest: { revision: oldest, time: described?.stamps[0]?.time ?? null } };
+}
+
+/** Replays the history, so its time grows with the writes of all keys. */
 export async function listRevisions(
   invocation: Invocation,
   keys: KeySelector,
+  bounds: HistoryBounds,
   options: ListOptions,
 ): Promise<RevisionList> {
-  const client = await invocation.client();
-  const call = invocation.callOptions();
-  // etcd lacks this request, so it has no bounds, times or users to report.
-  const bounds = await client.describeRevisions([], call).catch(nullIf('unimplemented'));
-  const { oldest, revision } = bounds ?? (await searchBounds(invocation, keys));
+  const oldest = bounds.oldest.revision;
   const first = options.onlyUndoable ? oldest + 1 : oldest;
-  const found = await replayUpTo(invocation, keys, oldest, revision, (end) =>
+  const found = await replayUpTo(invocation, keys, oldest, bounds.revision, (end) =>
     readNewest(invocation, keys, { ...options, ...end, from: Math.max(first, options.from) }),
   );
-  const shown = found.slice(-options.limit);
-  const wanted = [...shown.flatMap(({ changes }) => changes.slice(0, 1)), { revision: oldest }];
-  const stamps = bounds === null ? [] : (await client.describeRevisions(wanted, call)).stamps;
-  return {
-    revision,
-    oldest: { revision: oldest, time: stamps.at(-1)?.time ?? null },
-    more: found.length > shown.length,
-    revisions: shown.map((summary, at) => ({ time: null, user: null, ...stamps[at], ...summary })),
-  };
+  const revisions = await addStamps(invocation, found.slice(-options.limit));
+  return { ...bounds, more: found.length > revisions.length, revisions };
+}
+
+/**
+ * Returns the changes that can be undone among the newest `limit` versions of an existing key, the newest last. Each
+ * version takes one read, however many writes other keys had. The list begins no earlier than the key's creation,
+ * because a pair does not tell whether or when its key was deleted before.
+ */
+export async function listVersions(
+  invocation: Invocation,
+  current: Pair,
+  limit: number,
+): Promise<StampedRevision[]> {
+  const client = await invocation.client();
+  const found: RevisionSummary[] = [];
+  let pair: Pair | null = current;
+  for (let reads = 0; pair !== null && reads < limit; reads += 1) {
+    const revision: number = pair.modRevision;
+    const before = await client
+      .getWithMeta(current.key, { ...invocation.callOptions(), revision: revision - 1 })
+      .catch(nullIf('revision-compacted'));
+    if (before === null) break;
+    const change = toPutChange(pair, before.pair);
+    const counts = { ...NO_CHANGES, [actionOf(change)]: 1 };
+    if (!isLeased(change)) found.unshift({ revision, counts, changes: [change] });
+    pair = before.pair;
+  }
+  return addStamps(invocation, found);
+}
+
+async function addStamps(
+  invocation: Invocation,
+  summaries: readonly RevisionSummary[],
+): Promise<StampedRevision[]> {
+  const wanted = summaries.flatMap(({ changes }) => changes.slice(0, 1));
+  const stamps = (await describe(invocation, wanted))?.stamps ?? [];
+  return summaries.map((summary, at) => ({ time: null, user: null, ...stamps[at], ...summary }));
+}
+
+/** Returns null in front of etcd, which has no bounds, times or users to report. */
+async function describe(invocation: Invocation, revisions: readonly RevisionKey[]) {
+  const client = await invocation.client();
+  return client
+    .describeRevisions(revisions, invocation.callOptions())
+    .catch(nullIf('unimplemented'));
 }
 
 /**
@@ -113,7 +165,7 @@ async function readNewest(
       const { revision } = change;
       let summary = window.at(-1);
       if (summary?.revision !== revision) {
-        summary = { revision, counts: { created: 0, changed: 0, deleted: 0 }, changes: [] };
+        summary = { revision, counts: { ...NO_CHANGES }, changes: [] };
         window.push(summary);
         if (window.length > limit + 1) window.shift();
       }

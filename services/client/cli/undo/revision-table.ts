@@ -2,7 +2,7 @@
 import type { Change } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { formatKeyCount, describeEdit, formatKey } from './preview.js';
-import { actionOf, type RevisionList, type StampedRevision } from './revision-list.js';
+import { actionOf, type HistoryBounds, type StampedRevision } from './revision-list.js';
 import { FIRST_REVISION } from '../moment.js';
 
 export function printRevisionTable(
@@ -35,7 +35,7 @@ export function describeChange(change: Change): string {
   return `${actionOf(change)} ${text}`;
 }
 
-export function describeOldest({ oldest }: RevisionList): string {
+export function describeOldest({ oldest }: HistoryBounds): string {
   if (oldest.revision === FIRST_REVISION) return 'The history is complete: nothing is compacted.';
   const time = oldest.time === null ? '' : ` (${oldest.time.toISOString()})`;
   return `You can go back to revision ${oldest.revision}${time}; older ones are compacted.`;

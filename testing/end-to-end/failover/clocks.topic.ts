@@ -1,4 +1,4 @@
-/** The wall clock is only for display. No decision depends on it (rule 31). */
+/** Consensus does not depend on the wall clock (rule 31). Only the deadlines of keys do. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';

@@ -1,4 +1,5 @@
 import { healthText, evaluateHealth, unknownNodeState, type ReportedNode } from './admin.js';
+import { NodeView } from '#proto/generated/relevo/v1/admin.js';
 import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
 
 /** A follower, or the leader, of node 1 in term 3. */
@@ -64,4 +65,11 @@ test('what a deposed leader says of itself does not make a cluster serve', () =>
     node(3, 3, { leader: 0 }),
   ]);
   expect(health.serves).toBe(false);
+});
+
+test('the view of a node that has been down for ten years can be sent', () => {
+  const silentMs = 3_653 * 86_400_000;
+  const { nodes } = evaluateHealth([{ ...node(1, 3), connected: false, silentMs }]);
+  const received = nodes.map((view) => NodeView.decode(NodeView.encode(view).finish()));
+  expect(received).toMatchObject([{ silentMs }]);
 });

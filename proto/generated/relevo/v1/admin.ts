@@ -499,7 +499,7 @@ export const NodeView: MessageFns<NodeView> = {
       writer.uint32(16).bool(message.connected);
     }
     if (message.silentMs !== 0) {
-      writer.uint32(24).uint32(message.silentMs);
+      writer.uint32(24).uint64(message.silentMs);
     }
     if (message.reads !== 0) {
       writer.uint32(32).uint64(message.reads);
@@ -559,7 +559,7 @@ export const NodeView: MessageFns<NodeView> = {
               break;
             }
 
-            message.silentMs = reader.uint32();
+            message.silentMs = longToNumber(reader.uint64());
             continue;
           }
           case 4: {

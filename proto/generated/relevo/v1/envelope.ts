@@ -882,7 +882,7 @@ export const Welcome: MessageFns<Welcome> = {
       writer.uint32(48).uint32(message.bytesMax);
     }
     if (message.sessionTimeoutMs !== 0) {
-      writer.uint32(56).uint32(message.sessionTimeoutMs);
+      writer.uint32(56).uint64(message.sessionTimeoutMs);
     }
     if (message.release !== '') {
       writer.uint32(66).string(message.release);
@@ -962,7 +962,7 @@ export const Welcome: MessageFns<Welcome> = {
               break;
             }
 
-            message.sessionTimeoutMs = reader.uint32();
+            message.sessionTimeoutMs = longToNumber(reader.uint64());
             continue;
           }
           case 8: {
@@ -1321,7 +1321,7 @@ export const NodeState: MessageFns<NodeState> = {
       ConnectionProblems.encode(message.connectionProblems, writer.uint32(226).fork()).join();
     }
     if (message.electionTimeoutMs !== undefined) {
-      writer.uint32(232).uint32(message.electionTimeoutMs);
+      writer.uint32(232).uint64(message.electionTimeoutMs);
     }
     if (message.timeout !== undefined) {
       LeaderTimeout.encode(message.timeout, writer.uint32(242).fork()).join();
@@ -1566,7 +1566,7 @@ export const NodeState: MessageFns<NodeState> = {
               break;
             }
 
-            message.electionTimeoutMs = reader.uint32();
+            message.electionTimeoutMs = longToNumber(reader.uint64());
             continue;
           }
           case 30: {

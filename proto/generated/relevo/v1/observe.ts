@@ -632,7 +632,7 @@ export const InflictRequest: MessageFns<InflictRequest> = {
         break;
     }
     if (message.lastsMs !== 0) {
-      writer.uint32(40).uint32(message.lastsMs);
+      writer.uint32(40).uint64(message.lastsMs);
     }
     return writer;
   },
@@ -693,7 +693,7 @@ export const InflictRequest: MessageFns<InflictRequest> = {
               break;
             }
 
-            message.lastsMs = reader.uint32();
+            message.lastsMs = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -738,22 +738,22 @@ function createBaseLeaderTimeout(): LeaderTimeout {
 export const LeaderTimeout: MessageFns<LeaderTimeout> = {
   encode(message: LeaderTimeout, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.ms !== 0) {
-      writer.uint32(8).uint32(message.ms);
+      writer.uint32(8).uint64(message.ms);
     }
     if (message.fixedMsMin !== 0) {
-      writer.uint32(16).uint32(message.fixedMsMin);
+      writer.uint32(16).uint64(message.fixedMsMin);
     }
     if (message.heartbeatMs !== 0) {
-      writer.uint32(24).uint32(message.heartbeatMs);
+      writer.uint32(24).uint64(message.heartbeatMs);
     }
     if (message.roundTripUs !== 0) {
-      writer.uint32(32).uint32(message.roundTripUs);
+      writer.uint32(32).uint64(message.roundTripUs);
     }
     if (message.longestDelayMs !== 0) {
-      writer.uint32(40).uint32(message.longestDelayMs);
+      writer.uint32(40).uint64(message.longestDelayMs);
     }
     if (message.wrongSuspicions !== 0) {
-      writer.uint32(48).uint32(message.wrongSuspicions);
+      writer.uint32(48).uint64(message.wrongSuspicions);
     }
     return writer;
   },
@@ -776,7 +776,7 @@ export const LeaderTimeout: MessageFns<LeaderTimeout> = {
               break;
             }
 
-            message.ms = reader.uint32();
+            message.ms = longToNumber(reader.uint64());
             continue;
           }
           case 2: {
@@ -784,7 +784,7 @@ export const LeaderTimeout: MessageFns<LeaderTimeout> = {
               break;
             }
 
-            message.fixedMsMin = reader.uint32();
+            message.fixedMsMin = longToNumber(reader.uint64());
             continue;
           }
           case 3: {
@@ -792,7 +792,7 @@ export const LeaderTimeout: MessageFns<LeaderTimeout> = {
               break;
             }
 
-            message.heartbeatMs = reader.uint32();
+            message.heartbeatMs = longToNumber(reader.uint64());
             continue;
           }
           case 4: {
@@ -800,7 +800,7 @@ export const LeaderTimeout: MessageFns<LeaderTimeout> = {
               break;
             }
 
-            message.roundTripUs = reader.uint32();
+            message.roundTripUs = longToNumber(reader.uint64());
             continue;
           }
           case 5: {
@@ -808,7 +808,7 @@ export const LeaderTimeout: MessageFns<LeaderTimeout> = {
               break;
             }
 
-            message.longestDelayMs = reader.uint32();
+            message.longestDelayMs = longToNumber(reader.uint64());
             continue;
           }
           case 6: {
@@ -816,7 +816,7 @@ export const LeaderTimeout: MessageFns<LeaderTimeout> = {
               break;
             }
 
-            message.wrongSuspicions = reader.uint32();
+            message.wrongSuspicions = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -3067,13 +3067,13 @@ export const Failover: MessageFns<Failover> = {
       writer.uint32(34).string(message.cause);
     }
     if (message.detectionMs !== 0) {
-      writer.uint32(40).uint32(message.detectionMs);
+      writer.uint32(40).uint64(message.detectionMs);
     }
     if (message.electionMs !== 0) {
-      writer.uint32(48).uint32(message.electionMs);
+      writer.uint32(48).uint64(message.electionMs);
     }
     if (message.resumptionMs !== undefined) {
-      writer.uint32(56).uint32(message.resumptionMs);
+      writer.uint32(56).uint64(message.resumptionMs);
     }
     if (message.agoMs !== 0) {
       writer.uint32(64).uint64(message.agoMs);
@@ -3131,7 +3131,7 @@ export const Failover: MessageFns<Failover> = {
               break;
             }
 
-            message.detectionMs = reader.uint32();
+            message.detectionMs = longToNumber(reader.uint64());
             continue;
           }
           case 6: {
@@ -3139,7 +3139,7 @@ export const Failover: MessageFns<Failover> = {
               break;
             }
 
-            message.electionMs = reader.uint32();
+            message.electionMs = longToNumber(reader.uint64());
             continue;
           }
           case 7: {
@@ -3147,7 +3147,7 @@ export const Failover: MessageFns<Failover> = {
               break;
             }
 
-            message.resumptionMs = reader.uint32();
+            message.resumptionMs = longToNumber(reader.uint64());
             continue;
           }
           case 8: {

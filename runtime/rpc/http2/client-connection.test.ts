@@ -8,7 +8,7 @@ import { status } from '@grpc/grpc-js';
 import { cluster, identityIn } from '../../tls/testing/certificates.js';
 import { clientTlsOptions } from '../transport/client-tls.js';
 import { ClientConnection } from './client-connection.js';
-import { Flag, FrameType } from './frames.js';
+import { Flag, FrameType, INT31_MAX } from './frames.js';
 import { encodeTrailers, OK, RESPONSE_HEADERS } from './headers.js';
 import type { CallStatus } from './stream.js';
 import { serveEchoWithGrpcJs, serveEcho } from './testing/echo.js';
@@ -128,3 +128,18 @@ test.each([true, false])(
     expect([await ended, messages.length]).toEqual([OK, 1_000]);
   },
 );
+
+// At 1,000 calls a second, this happens after 12 days.
+test('the call with the last stream id is answered, and then the connection refuses calls', async () => {
+  class OldConnection extends ClientConnection {
+    protected override lastStreamId = INT31_MAX - 2;
+  }
+  const { address, server } = await serveEcho({ identity: null });
+  cleanups.push(() => server.forceShutdown());
+  const client = new OldConnection(address);
+  expect(await client.call('/echo', TEXT)).toEqual(TEXT);
+  await expect(client.call('/echo', TEXT)).rejects.toMatchObject({
+    code: status.UNAVAILABLE,
+    details: 'the connection has used all its stream ids',
+  });
+});

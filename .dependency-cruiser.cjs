@@ -105,7 +105,7 @@ const ALLOWED = [
   ],
   [
     'services/client',
-    [...BASICS, 'runtime/rpc', 'runtime/text', 'runtime/tls', ...API],
+    [...BASICS, 'runtime/rpc', 'runtime/text', 'runtime/timers', 'runtime/tls', ...API],
     'The library is embedded in other programs: it brings the protocol and nothing else.',
   ],
   ['runtime', [...BASICS, ...API], 'Code that all processes share does not depend on any service.'],

@@ -5,6 +5,7 @@
 import { performance } from 'node:perf_hooks';
 import { EventDurations } from './event-durations.js';
 import { PERMANENT_CLAIM, type DirectoryClaim } from './lock/directory-lock.js';
+import { TIMER_MS_MAX } from '../timers/timers.js';
 
 type EventOrTick<Event> = Event | { readonly type: 'tick' };
 
@@ -14,9 +15,6 @@ export interface StateMachine<Event> {
   /** When the next tick is due. If work is pending, this is now or earlier. */
   deadline(): number;
 }
-
-/** The longest delay of a Node timer, ms. A longer one would fire at once. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export class EventLoop<Event extends { readonly type: string }> {
   readonly durations = new EventDurations();

@@ -5,6 +5,7 @@
 import process from 'node:process';
 import { Duplex } from 'node:stream';
 import { status, type Metadata } from '@grpc/grpc-js';
+import { TIMER_MS_MAX } from '../../timers/timers.js';
 import { requestErrors } from '../request-errors.js';
 import { CallMemory, type RequestLimits } from '../limits/call-memory.js';
 import { UNCHECKED_BYTES_MAX } from '#core/admission/message-cost.js';
@@ -47,9 +48,6 @@ export interface CallOrigin extends Pick<StreamConnection, 'sendHeaders'> {
   refuse(stream: Stream): boolean;
   sendAway(): void;
 }
-
-/** A timer with a longer delay would fire at once. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** How many characters of a header an error quotes. */
 const QUOTED_LENGTH_MAX = 80;

@@ -15,6 +15,7 @@ import {
 } from '#core/envelope/frames.js';
 import { METHODS } from '#core/api/methods.js';
 import { IdMap } from '#core/collections/id-map.js';
+import { TIMER_MS_MAX } from '#runtime/timers/timers.js';
 import { RelevoError } from './error.js';
 import { formatRequestId, type Done } from './results.js';
 import { Inbox } from '../session/inbox.js';
@@ -125,9 +126,6 @@ const RELEASE_METHODS: readonly number[] = [
   METHODS.LeaseRevoke.number,
   METHODS.Authenticate.number,
 ];
-
-/** The longest time that setTimeout can wait. */
-export const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export class Calls {
   readonly #endpoints: readonly string[];
@@ -582,6 +580,6 @@ function notSentError(code: 'cancelled' | 'closed', requestId: RequestId | null)
 
 /** Throws a TypeError for a time that no timer can measure. */
 function checkTimeout(ms: number): void {
-  if (Number.isFinite(ms) && ms >= 0 && ms < 2 ** 31) return;
+  if (Number.isFinite(ms) && ms >= 0 && ms <= TIMER_MS_MAX) return;
   throw new TypeError(`timeoutMs is ${String(ms)}; expected milliseconds, and at most 24 days`);
 }

@@ -1,7 +1,8 @@
 /** Implements `client.lease` on etcd's Lease API, including the loop that keeps a lease alive across failovers. */
 import type { LeaseDescription } from '#proto/generated/messages.js';
+import { sleepUnlessAborted, TIMER_MS_MAX } from '#runtime/timers/timers.js';
 import { callMethod, createReader } from './call-method.js';
-import { type Calls, TIMER_MS_MAX } from './calls.js';
+import type { Calls } from './calls.js';
 import { checkArguments } from './argument-checks.js';
 import { RelevoError } from './error.js';
 import { keysOfLease } from './large-responses.js';
@@ -104,7 +105,7 @@ export class LeaseCalls {
           return error;
       }
       // Even a timer of 0 ms waits for a turn of the event loop, which can take long in a busy program.
-      if (pauseMs > 0) await pause(pauseMs, [signal, this.#calls.closed]);
+      if (pauseMs > 0) await sleepUnlessAborted(pauseMs, signal, this.#calls.closed);
     }
     return null;
   }
@@ -140,18 +141,4 @@ export class LeaseCalls {
     }
     return leases.map(({ lease, ttl }) => withJsonLease({ lease, ttl }));
   }
-}
-
-/** Sleeps for `ms`, or until a signal is aborted. The cap on `ms` is safe: an early keep-alive does no harm. */
-export function pause(ms: number, signals: readonly AbortSignal[]): Promise<void> {
-  return new Promise((resolve) => {
-    const wake = (): void => {
-      clearTimeout(timer);
-      for (const signal of signals) signal.removeEventListener('abort', wake);
-      resolve();
-    };
-    const timer = setTimeout(wake, Math.min(ms, TIMER_MS_MAX));
-    for (const signal of signals) signal.addEventListener('abort', wake);
-    if (signals.some(({ aborted }) => aborted)) wake();
-  });
 }

@@ -1,7 +1,7 @@
 /** Implements `client.mirror`: it opens a watch, reads the keys, applies the later changes, and starts over if that watch can't continue. */
 import { EventEmitter } from 'node:events';
+import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { hasCode, RelevoError } from './error.js';
-import { pause } from './leases.js';
 import { toDeleteChange, toPutChange } from './results.js';
 import type { CallOptions, Change, Data, Keys, Pair, RangeResult } from './types.js';
 
@@ -86,7 +86,7 @@ export class Mirror extends EventEmitter<{ change: [changes: readonly Change[]];
           return;
         }
       }
-      await pause(Math.random() * REREAD_PAUSE_MS_MAX, [signal, clientClosed]);
+      await sleepUnlessAborted(Math.random() * REREAD_PAUSE_MS_MAX, signal, clientClosed);
     }
   }
 

@@ -5,10 +5,11 @@
  */
 import { inspect } from 'node:util';
 import { KEY_IN_USE } from '#core/api/errors.js';
+import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { Deadline } from './deadline.js';
 import { hasCode, RelevoError } from './error.js';
 import { fullKeys, toFullKey } from './full-keys.js';
-import { pause, type Leases } from './leases.js';
+import type { Leases } from './leases.js';
 import { describeKey } from './results.js';
 import type {
   CallOptions,
@@ -155,7 +156,7 @@ async function compete(candidacy: Candidacy, options: LockOptions, shouldWait: b
         const mayPass = hasCode(error, 'lease-not-found') || (shouldWait && isTransient(error));
         const { signal } = deadline.cancellingOptions();
         if (!mayPass || signal.aborted) throw error;
-        await pause(RETRY_MS, [signal]);
+        await sleepUnlessAborted(RETRY_MS, signal);
       }
     }
   } catch (error) {

@@ -5,6 +5,7 @@
  */
 import { isUint8Array } from 'node:util/types';
 import { escapeControl, isPem } from '#core/text/safe-text.js';
+import { TIMER_MS_MAX } from '#runtime/timers/timers.js';
 import {
   is,
   isObject,
@@ -42,9 +43,9 @@ const COUNT = optional(numeric('a whole number from 0 on', isCount));
 // Other stores read 0 as "for ever". Here it would delete the key at once.
 const KEY_TTL = numeric('a number of seconds above 0', (ttl) => Number.isFinite(ttl) && ttl > 0);
 const LOCK_TTL = numeric('a whole number of seconds from 1 on', (ttl) => isCount(ttl) && ttl > 0);
-// In other libraries, 0 means either no limit or no time at all. `setTimeout` cannot wait for 2^31 ms or longer.
+// In other libraries, 0 means either no limit or no time at all.
 const TIMEOUT = optional(
-  numeric('milliseconds, more than 0 and at most 24 days', (ms) => ms > 0 && ms < 2 ** 31),
+  numeric('milliseconds, more than 0 and at most 24 days', (ms) => ms > 0 && ms <= TIMER_MS_MAX),
 );
 const LEASE = is('a whole number of 64 bits (a bigint from 2^53 on)', (id) =>
   typeof id === 'bigint' ? id === BigInt.asIntN(64, id) : Number.isSafeInteger(id),

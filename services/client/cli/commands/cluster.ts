@@ -7,6 +7,7 @@ import {
 } from '#core/diagnostics/certificate-expiry.js';
 import { readFileValidity } from '#runtime/tls/index.js';
 import { healthText, isHalted, type ClusterView } from '#runtime/rpc/admin/admin.js';
+import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { CLOCK_REMEDY, describeClockSkew, listClocks } from '../cluster/clock-skew.js';
 import { connectionCauses } from '../cluster/connection-causes.js';
 import { explainFailover, explainTimeouts } from '../cluster/failover-text.js';
@@ -21,7 +22,6 @@ import { findNodeName } from '../cluster/status-client.js';
 import { ExitCode, exitCodeForError, exitCodeForHealth } from '../exit-code.js';
 import { CLEAR_SCREEN, formatTable, type Printer } from '../output/printer.js';
 import type { Command } from '../command.js';
-import { sleepUnlessAborted } from '../signals.js';
 
 const REDRAW_MS = 500;
 

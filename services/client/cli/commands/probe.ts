@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import process from 'node:process';
 import { InvalidArgumentError } from 'commander';
+import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { hasCode } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
@@ -10,7 +11,6 @@ import { Probe, type Summary } from '../probe/run.js';
 import { parseSeconds, parseWholeNumber } from '../option-values.js';
 import { findCommand, type Command } from '../command.js';
 import { FAULTS } from './processes.js';
-import { sleepUnlessAborted } from '../signals.js';
 
 const WRITES_PER_SECOND = 20;
 const WRITES_PER_SECOND_MAX = 1_000;

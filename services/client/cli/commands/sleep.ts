@@ -1,9 +1,9 @@
 /** `sleep` and `clear` do at the prompt what they do in a shell. */
+import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import type { Command } from '../command.js';
 import { ExitCode } from '../exit-code.js';
 import { parseSeconds } from '../option-values.js';
 import { CLEAR_SCREEN } from '../output/printer.js';
-import { sleepUnlessAborted } from '../signals.js';
 
 export const sleep: Command<[number]> = {
   name: 'sleep',

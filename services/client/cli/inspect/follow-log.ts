@@ -1,5 +1,6 @@
 /** `relevo inspect --follow` polls the log files of a node, and prints new entries, like `tail -f`. */
 import { LogTail, type LogEvent } from '#core/storage/index.js';
+import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import {
@@ -11,7 +12,6 @@ import {
 import { streamDirectory } from '../files/disk-operations.js';
 import { describeEntry, isClientWrite } from './entry-description.js';
 import { MemberNames } from './member-names.js';
-import { sleepUnlessAborted } from '../signals.js';
 
 const POLL_MS = 100;
 

@@ -9,9 +9,9 @@ import { once } from 'node:events';
 import { constants } from 'node:os';
 import process from 'node:process';
 import { isatty } from 'node:tty';
+import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { UsageError } from '../exit-code.js';
 import { hasVariable, listProcesses, type ProcessRow } from './process-table.js';
-import { sleepUnlessAborted } from '../signals.js';
 
 /** The fatal signals that Node can catch safely. SIGINT arrives through `JobOptions.interrupted`, and SIGHUP through `handleHangup`. */
 const FATAL_SIGNALS = 'QUIT TERM USR1 USR2 ALRM VTALRM PROF XCPU IO PWR STKFLT SYS TRAP ABRT';

@@ -4,6 +4,7 @@
  */
 import type { NodeView } from '#proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
+import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { ClusterChanges, type NodeStatus } from '../../probe/cluster-changes.js';
 import type { ProbeEvent } from '../../probe/events.js';
 import { Ledger, type WriteCounts } from '../../probe/ledger.js';
@@ -11,7 +12,6 @@ import { Pauses } from '../../probe/pauses.js';
 import { RelevoError, type CallOptions, type RelevoClient } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { exitCodeForError, Interrupted } from '../exit-code.js';
-import { sleepUnlessAborted } from '../signals.js';
 
 /** Nodes report their state to a proxy this often. */
 const STATUS_INTERVAL_MS = 100;

@@ -4,13 +4,12 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { MS_PER_TIMEOUT_UNIT } from '#runtime/rpc/http2/headers.js';
+import { TIMER_MS_MAX } from '#runtime/timers/timers.js';
 import { apiError } from '../errors.js';
 
 /** The gateway passes a header with this prefix on as gRPC metadata. */
 const METADATA_PREFIX = 'grpc-metadata-';
 
-/** The timers of Node.js can't wait longer than this, which is about 24 days. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
 /** An error message repeats at most this many characters of each header. */
 const QUOTED_TIMEOUT_LENGTH_MAX = 80;
 const QUOTED_ORIGIN_LENGTH_MAX = 200;

@@ -44,6 +44,11 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'the sessions, the rate limit and the job of the example, under faults and restarts',
   },
   {
+    name: 'year',
+    file: 'dist/testing/end-to-end/year/main.js',
+    checks: 'a year passes in jumps of the clocks, with TLS, users, an archiver and a dead node',
+  },
+  {
     name: 'etcd-check',
     file: 'dist/testing/etcd/main.js',
     checks: 'etcd and Relevo give the same responses',

@@ -148,6 +148,7 @@ const FAULTS = [
   faults('quota', '', '--value 100000'),
   faults('small-host', '--seconds 120 --keys 100000 --memory 384 --seed $SEED'),
   faults('long-life', '--seconds 480'),
+  program('year'),
   faults('over-etcd', '--runs 2 --seed $SEED'),
   faults('etcd-resets', '--seconds 30 --seed $SEED'),
   stage('power-cuts', `${PROGRAM} storage-proof cuts --seed $SEED`),

@@ -3,7 +3,7 @@
  * a JSON object without its braces. core/storage/log/entry-line.ts adds index, term and checksum to make a log line.
  *
  * Each command has exactly one text. `Store` parses the text for each committed entry that came from another node or
- * from the disk. A simple put has a fast path, because it is the most frequent command.
+ * from the disk. A simple put, also with a time to live, has a fast path, because it is the most frequent command.
  */
 import { flatten } from '../text/conversions.js';
 import { NO_SESSION, type Command, type Write } from './command.js';
@@ -21,7 +21,6 @@ import { writeDefinition, type WriteOperation } from '../operations/index.js';
 import { WRITES } from '../operations/table.js';
 import { COUNT, parseCount, createPairParser, POSITIVE, TEXT } from '../text/fast-parser.js';
 import { formatTime, parseTime, timeField } from '../text/time.js';
-import type { Put } from '../types.js';
 
 function defineCodec<Kind extends Command['kind']>(
   kind: Kind,
@@ -96,7 +95,7 @@ export class CommandMalformed extends Error {
 
 /** Throws only `CommandMalformed`, whatever the text is. The strings of the command may keep `text` in memory. */
 export function decodeCommand(text: string): Command {
-  return decodePlainPut(text) ?? decodeAnyCommand(text);
+  return decodePlainPut(text) ?? decodePutWithTtl(text) ?? decodeAnyCommand(text);
 }
 
 /** Does the same as `decodeCommand`, without the fast path. */
@@ -109,13 +108,15 @@ export function decodeAnyCommand(text: string): Command {
   }
 }
 
-/** The groups after the value are: 1 lease, 2 previous, 3 session, 4 seq, 5 low, 6 sum, 7 time, 8 user. */
+/** The groups are: session, seq, low, sum, time and user. */
+const WRITE_FIELDS =
+  `(?:,"session":${POSITIVE},"seq":${POSITIVE},"low":${COUNT}(?:,"sum":${COUNT})?)?` +
+  `(?:,"time":${TEXT})?(?:,"user":${TEXT})?`;
 const parsePut = createPairParser(
   '"put":{',
-  `(?:,"lease":${COUNT})?(,"previous":true)?}` +
-    `(?:,"session":${POSITIVE},"seq":${POSITIVE},"low":${COUNT}(?:,"sum":${COUNT})?)?` +
-    `(?:,"time":${TEXT})?(?:,"user":${TEXT})?`,
+  `(?:,"lease":${COUNT})?(,"previous":true)?}${WRITE_FIELDS}`,
 );
+const parsePutWithTtl = createPairParser('"modify":{', `,"ttl-ms":${COUNT}}${WRITE_FIELDS}`);
 
 /** This is a fast path for a put with an ASCII key and no JSON escapes. Returns null for any other text. */
 function decodePlainPut(text: string): Command | null {
@@ -123,27 +124,44 @@ function decodePlainPut(text: string): Command | null {
   if (put === null) return null;
   const { key, value, after } = put;
   const lease = parseCount(after[1]);
-  const session = parseCount(after[3]);
-  const sequence = parseCount(after[4]);
-  const lowestAwaited = parseCount(after[5]);
-  const sum = parseCount(after[6]);
+  if (lease < 0) return null;
+  const prevKv = after[2] !== undefined;
+  // A lookup compares the key often, which is slow for a substring.
+  return toWrite({ kind: 'put', key: flatten(key), value, lease, prevKv }, after, 3);
+}
+
+/** Like `decodePlainPut`, for a put with a time to live. */
+function decodePutWithTtl(text: string): Command | null {
+  const put = parsePutWithTtl(text);
+  if (put === null) return null;
+  const { key, value, after } = put;
+  const ttlMs = parseCount(after[1]);
+  if (ttlMs < 0) return null;
+  return toWrite(
+    { kind: 'modify', key: flatten(key), value, ttlMs, lease: 0, compares: [] },
+    after,
+    2,
+  );
+}
+
+/** The groups of `WRITE_FIELDS` begin at `first`. */
+function toWrite(operation: WriteOperation, groups: RegExpExecArray, first: number): Write | null {
+  const session = parseCount(groups[first]);
+  const sequence = parseCount(groups[first + 1]);
+  const lowestAwaited = parseCount(groups[first + 2]);
+  const sumText = groups[first + 3];
+  const time = groups[first + 4];
+  const user = groups[first + 5];
+  const sum = parseCount(sumText);
   // `parseCount` returns -1 for a number above 2^53 - 1. The general parser handles that case.
-  if (lease < 0 || session < 0 || sequence < 0 || lowestAwaited < 0 || sum < 0) return null;
-  const timeMs = after[7] === undefined ? undefined : parseTime(after[7]);
+  if (session < 0 || sequence < 0 || lowestAwaited < 0 || sum < 0) return null;
+  const timeMs = time === undefined ? undefined : parseTime(time);
   if (timeMs === -1) return null;
-  const operation: Put = {
-    kind: 'put',
-    // A lookup compares the key often, which is slow for a substring.
-    key: flatten(key),
-    value,
-    lease,
-    prevKv: after[2] !== undefined,
-  };
   const command: Write =
-    after[6] === undefined
+    sumText === undefined
       ? { kind: 'write', session, sequence, lowestAwaited, operation, timeMs }
       : { kind: 'write', session, sequence, lowestAwaited, operation, sum, timeMs };
-  return after[8] === undefined ? command : Object.assign(command, { user: after[8] });
+  return user === undefined ? command : Object.assign(command, { user });
 }
 
 function decodeByKind(json: JsonObject): Command {

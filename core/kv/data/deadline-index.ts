@@ -64,6 +64,6 @@ export class DeadlineIndex {
   #deadlineOf(id: Handle): number {
     return id === this.#leaving?.id
       ? this.#leaving.deadlineMs
-      : deadlineOf(this.#items.get(id).newest.lease);
+      : deadlineOf(this.#items.deadlineIdOf(id));
   }
 }

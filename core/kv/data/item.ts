@@ -9,7 +9,14 @@
 import type { KeysOfItems } from './key-index.js';
 import { binarySearch } from '../../collections/binary-search.js';
 import { lengthAt, Slabs, type Handle } from './slabs.js';
-import { compareKeyAt, dataBytesOf, encodedBytesOf, StoredPair, writePair } from './stored-pair.js';
+import {
+  compareKeyAt,
+  dataBytesOf,
+  encodedBytesOf,
+  readDeadlineId,
+  StoredPair,
+  writePair,
+} from './stored-pair.js';
 import type { ByteString, LeaseId, Pair } from '../types.js';
 
 /** The byte offsets in a version's block. Only the newest version has a list of older versions and a deletion. */
@@ -50,6 +57,13 @@ export class Items implements KeysOfItems {
 
   keyOf(id: Handle): ByteString {
     return readPair(this.slabs, id).key;
+  }
+
+  /** Returns the field `lease` of an item whose newest pair has a deadline. */
+  deadlineIdOf(id: Handle): number {
+    const slab = this.slabs.slabOf(id);
+    const start = this.slabs.startOf(id);
+    return readDeadlineId(slab.bytes, start + lengthAt(slab, start));
   }
 
   compare(id: Handle, key: ByteString): number {

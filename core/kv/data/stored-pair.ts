@@ -65,9 +65,7 @@ export class StoredPair implements Pair {
   get lease(): LeaseId {
     // The lease is the last field. It is absent for a key without a lease, whose lease id is 0.
     const leaseStart = this.#offset + this.valueLength;
-    let lease = 0;
-    for (let at = this.#end - 1; at > leaseStart; at--)
-      lease = lease * 0x80 + ((this.#bytes[at] as number) & 0x7f);
+    const lease = readVarint(this.#bytes, leaseStart + 1, this.#end);
     return isSmallId(lease)
       ? lease
       : decodeViews(KeyValue, this.#bytes.subarray(leaseStart, this.#end)).lease;
@@ -139,6 +137,18 @@ export function compareKeyAt(bytes: Uint8Array, start: number, key: ByteString):
     if (difference !== 0) return difference;
   }
   return length - key.length;
+}
+
+/** Returns the field `lease` of a pair with a deadline, without a `StoredPair`. Each such id has eight bytes. */
+export function readDeadlineId(bytes: Uint8Array, end: number): number {
+  return readVarint(bytes, end - 8, end);
+}
+
+/** The result is exact up to 2^53 - 1. */
+function readVarint(bytes: Uint8Array, start: number, end: number): number {
+  let value = 0;
+  for (let at = end - 1; at >= start; at--) value = value * 0x80 + ((bytes[at] as number) & 0x7f);
+  return value;
 }
 
 /** Returns how many bytes `writePair` writes. */

@@ -89,7 +89,7 @@ export const modify: WriteDefinition<Modify, ModifyResult, 'Modify'> = {
   },
   remember: ({ revision, failedCompare, sum }) =>
     failedCompare === null
-      ? { revision, value: sum }
+      ? { revision, ...(sum !== 0 && { value: sum }) }
       : { revision, counts: [failedCompare], branches: [] },
   detailsMax: ({ compares }) => Math.min(1, compares.length),
   recall: (_, { revision, value, counts }) =>
@@ -139,7 +139,8 @@ function write(
   timeMs: number,
 ): ModifyResult | Refused {
   const { keyspace, rules } = state;
-  const current = keyspace.get(key);
+  // A put with a time to live is frequent, and keeps nothing of the old pair.
+  const current = value !== null && ttlMs > 0 ? undefined : keyspace.get(key);
   const sum = add === undefined ? 0 : addToCounter(key, current?.value, add);
   if (typeof sum !== 'number') return sum;
   const newValue = add === undefined ? value : String(sum);

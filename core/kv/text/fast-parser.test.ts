@@ -57,7 +57,17 @@ describe('the plain form', () => {
           sequence,
           lowestAwaited,
           timeMs: sequence % 2 === 0 ? undefined : lowestAwaited % 1e13,
-          operation: { kind: 'put', key, value, lease, prevKv: flag },
+          operation:
+            key.length % 2 === 0
+              ? { kind: 'put', key, value, lease, prevKv: flag }
+              : {
+                  kind: 'modify',
+                  key,
+                  value,
+                  ttlMs: lowestAwaited,
+                  lease: flag ? lease : 0,
+                  compares: [],
+                },
         }),
       );
     fc.assert(

@@ -56,6 +56,11 @@ test('get and ls show the remaining time only at a terminal, and only of the new
     expect((await run(line)).out).not.toMatch(/expires/i);
 });
 
+test('the history shows a deadline as a date', async () => {
+  await run('set a 1 --ttl 90');
+  expect((await run('history a')).out).toContain('1 (until 1970-01-01T00:01:30.000Z)');
+});
+
 test('a time has its two largest units', () => {
   expect([59, 60, 3_725, 180_000].map(formatTimeLeft)).toEqual(['59s', '1m 0s', '1h 2m', '2d 2h']);
 });

@@ -11,6 +11,14 @@ export const expire: Command<[string, string]> = {
   summary: 'delete a key after this time, such as 30s or 5m; exit code 1 if the key does not exist',
   completes: 'key',
   failsFast: true,
+  options(parser) {
+    parser.addHelpText(
+      'after',
+      `
+get KEY shows the remaining time. For a script, get KEY -o json has expiresAt.
+To make the key permanent again, set it without --ttl.`,
+    );
+  },
   async run(invocation, [keyArgument, time]) {
     const key = invocation.key(keyArgument);
     const ttl = parseArgument(parseKeyTtl, time);

@@ -88,7 +88,7 @@ async function printText({ print, cli }: Invocation, pages: AsyncIterable<Page>)
   print.bytes(Buffer.from(`${EXPORT_END}\n`));
   if (leased > 0)
     print.note(
-      `The text has ${formatKeyCount(leased)} with a lease only as comments, which import ignores.`,
+      `The text has ${formatKeyCount(leased)} with a time to live or a lease only as comments, which import ignores.`,
     );
 }
 

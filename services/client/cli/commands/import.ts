@@ -49,7 +49,8 @@ export const importKeys: Command<[string], ImportOptions> = {
 };
 
 function explainNoKeys(entries: readonly Entry[], { prefix }: ImportOptions): string {
-  if (entries.length > 0) return 'all these keys have a lease, and import leaves such keys alone';
+  if (entries.length > 0)
+    return 'all these keys have a lease or a time to live, and import leaves such keys alone';
   if (prefix === undefined) return 'the file has no keys; nothing was changed';
   return 'the file has no such key. --prefix selects keys of the file, and --into says where they go';
 }

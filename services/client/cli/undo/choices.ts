@@ -35,7 +35,9 @@ export async function offerChoices(invocation: Invocation, given: Scope): Promis
     return choices;
   }
   if (revisions.length === 0)
-    print.note('No recent change of such a key without a lease was found.');
+    print.note(
+      'No recent change can be undone. Values with a lease or a time to live do not come back.',
+    );
   else printRevisionTable(invocation, revisions.slice(-SHOWN_REVISIONS));
   for (const note of notes) print.note(note);
   for (const [at, { text, advice, command }] of offers.entries()) {

@@ -1,4 +1,6 @@
 /** Describes a plan for the person who must confirm it. */
+import { deadlineOf, isDeadline } from '#core/api/reserved.js';
+import { formatTime, NO_LEASE, type LeaseId } from '#core/kv/index.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Edit, Plan } from './plan.js';
 
@@ -33,7 +35,9 @@ export function* describePlan(
   yield* list('Create', create, describeEdit);
   yield* list('Change', change, describeEdit, Infinity);
   yield* list('Delete', remove, describeEdit, Infinity);
-  yield* list('Leave alone, because of a lease', leased, ({ key }) => formatKey(key));
+  yield* list('Leave alone, because of a lease or a time to live', leased, ({ key }) =>
+    formatKey(key),
+  );
   yield* list('Keep, because of a later change', conflicts, formatKey);
 }
 
@@ -65,9 +69,7 @@ export function describeEdit({ key, current, target }: Edit): string {
   const start = sharedBytes < EXCERPT_BYTES - CONTEXT_BYTES ? 0 : sharedBytes - CONTEXT_BYTES;
   const values = [current, target]
     .filter((entry) => entry !== null)
-    .map(
-      ({ value, lease = 0 }) => excerpt(value, start) + (lease === 0 ? '' : ` (lease ${lease})`),
-    );
+    .map(({ value, lease = 0 }) => excerpt(value, start) + describeLease(lease));
   return `${formatKey(key)} = ${values.join(' -> ')}`;
 }
 
@@ -89,4 +91,9 @@ function startOfCharacter(bytes: Buffer, position: number): number {
   let at = position;
   while (at > Math.max(0, position - 3) && ((bytes[at] ?? 0) & 0xc0) === 0x80) at -= 1;
   return at;
+}
+
+function describeLease(lease: LeaseId): string {
+  if (isDeadline(lease)) return ` (until ${formatTime(deadlineOf(lease))})`;
+  return lease === NO_LEASE ? '' : ` (lease ${lease})`;
 }

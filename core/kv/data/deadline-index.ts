@@ -53,12 +53,11 @@ export class DeadlineIndex {
 
   /** Yields the pairs, the earliest deadline first. The index must not change meanwhile. */
   *pairs(): Generator<StoredPair, void> {
-    for (
-      const walk = this.#index.walk(toSortKey(0, ''), null);
-      walk.id !== undefined;
-      walk.advance()
-    )
+    const walk = this.#index.walk(toSortKey(0, ''), null);
+    while (walk.id !== undefined) {
       yield this.#items.get(walk.id).newest;
+      walk.advance();
+    }
   }
 
   #deadlineOf(id: Handle): number {

@@ -8,7 +8,7 @@ const member = (node: number, role: string, leader: number) => ({
   name: `n${String(node)}`,
   state: 'up',
   seenMsAgo: 4,
-  status: { node, role, term: 1, leader, votedFor: ADA },
+  status: { node, role, term: 1, leader, votedFor: ADA, peers: [] },
 });
 
 /** Ada led, and has just been killed. The next frame comes at 200 ms, when Bob leads already. */
@@ -53,6 +53,14 @@ test('an election between two frames can be followed step by step', () => {
 test('the winner stays the leader when its report as a candidate arrives late', () => {
   const late = { ...statusAt(frame, [next], lines, 140), atMs: 170 };
   expect(statusAt(late, [], lines, 170).members[1]?.status?.role).toBe('leader');
+});
+
+test.each([
+  ['candidate', { vote }],
+  ['leader', { role: { role: 'follower', term: 2, leader: BOB } }],
+])('the winner is %s as soon as another node shows the effect of that', (role, effect) => {
+  const { members } = statusAt(frame, [next], lines.toSpliced(3, 0, say(125, CY, effect)), 125);
+  expect(members[1]?.status).toMatchObject({ role, term: 2 });
 });
 
 test('a killed node stays down while the proxy knows only that it is silent', () => {

@@ -10,6 +10,7 @@ import type {
   NodeStatus,
 } from '#proto/generated/relevo/v1/status.js';
 import { isSimulated, REPORT_AGE_MS_MAX } from './consistent-view.js';
+import { knowsLaterRole } from './report-order.js';
 
 /** An election that takes longer than this is told as an outage. */
 export const OUTAGE_MS = 3_000;
@@ -32,9 +33,11 @@ export function statusAt(
   atMs: number,
 ): ClusterStatus {
   const events = lines.filter((line) => isElectionLine(line) && line.atMs <= atMs);
-  const members = status.members.map((member) =>
+  const byTime = status.members.map((member) =>
     isDownAt(member, later, atMs) ? { ...member, state: 'down' } : memberAt(member, status, events),
   );
+  const nearby = lines.filter((line) => Math.abs(line.atMs - atMs) < REPORT_AGE_MS_MAX);
+  const members = isSimulated(status) ? byTime : applyCauses(byTime, nearby);
   const isSame = members.every((member, index) => member === status.members[index]);
   if (isSame) return status;
   // The frame does not tell when the proxy noticed a crash. So its route to that node is unknown.
@@ -46,6 +49,29 @@ export function statusAt(
     routes: proxy.routes.filter(({ node, health }) => isRunning(node) || health !== 'healthy'),
   }));
   return { ...status, members, proxies };
+}
+
+/**
+ * The times of different nodes are not exact, so a node may follow the winner before the time of the victory. This
+ * applies each role change whose effect another node already shows. Otherwise the winner would be drawn as unknown.
+ */
+function applyCauses(members: MemberStatus[], lines: readonly FeedLine[]): MemberStatus[] {
+  const reports = members.flatMap(({ state, status }) => (state === 'up' ? (status ?? []) : []));
+  for (const line of lines) {
+    const report = reports.find(({ node }) => node === line.node);
+    if (report === undefined || line.role === undefined) continue;
+    const { term } = line.role;
+    // Each applied event raises a term or ends an election, so the recursion ends.
+    if (term <= report.term && !isLaterVictory(line, report)) continue;
+    if (!reports.some((witness) => witness.term >= term && knowsLaterRole(witness, report)))
+      continue;
+    const status = applyEvent(report, line);
+    return applyCauses(
+      members.map((each) => (each.node === line.node ? { ...each, status } : each)),
+      lines,
+    );
+  }
+  return members;
 }
 
 /** Crashes are noticed late. So a node that is down in a later frame counts as down since its last report. */

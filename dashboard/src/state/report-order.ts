@@ -39,8 +39,13 @@ export function isOutdated(
 
 /** Whether the witness has received a message that the node sent after its report. */
 function hasLaterMessage(witness: NodeStatus, report: NodeStatus): boolean {
-  const { node, term, role } = report;
+  const { term, role } = report;
   if (role === 'leader' && witness.lastTerm === term && isAheadOf(witness, report)) return true;
+  return knowsLaterRole(witness, report);
+}
+
+/** Whether the witness knows that the node has reached a higher term, or has won its election, since its report. */
+export function knowsLaterRole(witness: NodeStatus, { node, term, role }: NodeStatus): boolean {
   const isFollowed = witness.leader === node;
   const hasAcknowledged = witness.peers.some((peer) => peer.node === node && peer.matchIndex > 0);
   const hasVoted = witness.election?.preVote === false && witness.election.granted.includes(node);

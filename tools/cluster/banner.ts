@@ -7,6 +7,7 @@ import type { Cluster } from './cluster.js';
 import type { Control } from './control.js';
 import { PROXY_HTTP_PORT, PROXY_PORT } from './layout.js';
 import { FIRST_NODE_PORT } from './ports.js';
+import { freshCommand } from './record.js';
 import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 
 /** Returns the lines to print before the processes start. They explain every deviation from the defaults. */
@@ -15,7 +16,7 @@ export function startLines(cluster: Cluster): readonly string[] {
   const lines: string[] = [];
   if (wiped) lines.push(`--fresh: removed the old data in ${dataDirectory}`);
   if (reused) {
-    const fresh = `${COMMAND_NAMES.startWithFlags} --fresh`;
+    const fresh = freshCommand(dataDirectory);
     lines.push(`using the existing data in ${dataDirectory} (to delete it: ${fresh})`);
   }
   const [firstNode] = nodes;

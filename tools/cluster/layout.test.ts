@@ -75,6 +75,13 @@ describe('an existing data folder', () => {
     expect(await codeOf(plan())).toBeNull();
   });
 
+  test('is named in the advice to delete it', async () => {
+    await plan();
+
+    for (const other of [{ nodes: 5 }, { environment: { CLUSTER_NAME: 'shop' } }])
+      await expect(plan(other)).rejects.toThrow(`npm start -- --data ${folder} --fresh`);
+  });
+
   test('of another program is never used or wiped', async () => {
     writeFileSync(join(folder, 'thesis.txt'), 'mine');
 

@@ -4,7 +4,6 @@
  * that a later run reuses them.
  */
 import { join, resolve } from 'node:path';
-import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 import {
   loadNodeConfig,
   formatNodeList,
@@ -33,6 +32,7 @@ import type { Placement, ProcessSettings } from './process.js';
 import { programFile } from './programs.js';
 import {
   LOG_DIRECTORY,
+  freshCommand,
   newRecord,
   readRecord,
   writeRecord,
@@ -321,7 +321,7 @@ function checkReuse(
     throw new ClusterError(
       'wrong-node-count',
       `${dataDirectory} contains a cluster of ${count} node(s), not ${String(options.nodes)}; ` +
-        `remove --nodes, use another directory with --data DIR, or delete the data with ${COMMAND_NAMES.startWithFlags} --fresh.`,
+        `remove --nodes, use another directory with --data DIR, or delete the data with ${freshCommand(dataDirectory)}.`,
     );
   }
   const { clusterName } = local;
@@ -336,7 +336,7 @@ function checkReuse(
   throw new ClusterError(
     'wrong-settings',
     `${dataDirectory} was created for ${problem}; remove the setting, use another directory with --data DIR, or ` +
-      `delete the data with ${COMMAND_NAMES.startWithFlags} --fresh.`,
+      `delete the data with ${freshCommand(dataDirectory)}.`,
   );
 }
 

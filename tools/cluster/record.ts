@@ -4,9 +4,11 @@
  * cluster.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { join } from 'node:path';
-import { IDENTITY } from '#core/storage/index.js';
-import { computeClusterId, DIRECTORY_MODE, describePortHolder } from '#runtime/config/index.js';
+import { join, resolve } from 'node:path';
+import { clusterNameOf } from '#core/identity/cluster-id.js';
+import { shellQuote } from '#core/text/shell-quote.js';
+import { IDENTITY, readIdentity } from '#core/storage/index.js';
+import { DATA_ROOT, DIRECTORY_MODE, describePortHolder } from '#runtime/config/index.js';
 import { FIRST_NODE_PORT, isPortFree, portsFrom, type NodePorts } from './ports.js';
 import { writeAtomically } from '#runtime/lifecycle/atomic-file.js';
 import { ClusterError } from './error.js';
@@ -51,8 +53,8 @@ export function readRecord(dataDirectory: string): ClusterRecord | null {
 }
 
 /**
- * Recognises a cluster that `npm run leader` and `npm run follower` have created with the default settings, because these
- * commands write no record. Returns null otherwise.
+ * Recognises a cluster that `npm run leader`, `npm run follower` or `relevo restore` has created with the default
+ * settings, because these commands write no record. Returns null otherwise.
  */
 function inferDefaultRecord(dataDirectory: string): ClusterRecord | null {
   const host = '127.0.0.1';
@@ -61,17 +63,17 @@ function inferDefaultRecord(dataDirectory: string): ClusterRecord | null {
     name,
     ...portsFrom(FIRST_NODE_PORT + at),
   }));
-  const clusterId = computeClusterId(
-    'relevo',
-    nodes.map((node) => ({ ...node, host })),
-  );
   const identities = nodes
     .map(({ name }) => join(dataDirectory, name, IDENTITY))
-    .filter(existsSync);
-  const isDefault = identities.every((file) =>
-    readFileSync(file, 'utf8').includes(`"${clusterId}"`),
-  );
-  return identities.length > 0 && isDefault ? newRecord('relevo', host, nodes) : null;
+    .filter(existsSync)
+    .map((file) => readIdentity(readFileSync(file)))
+    .filter((identity) => identity !== null);
+  // A restored cluster has a random id, so only its name and its voters show the settings.
+  const ids = nodes.map(({ id }) => id).join();
+  const isDefault =
+    identities.every(({ clusterId }) => clusterNameOf(clusterId) === 'relevo') &&
+    identities.some(({ voters }) => voters.join() === ids);
+  return isDefault ? newRecord('relevo', host, nodes) : null;
 }
 
 /** Replaces the file atomically: after a crash, either the old or the new version exists. */
@@ -109,6 +111,12 @@ export async function wipe(dataDirectory: string): Promise<boolean> {
   return true;
 }
 
+/** The command that deletes the cluster in this directory (an absolute path), and starts a new one there. */
+export function freshCommand(dataDirectory: string): string {
+  const data = dataDirectory === resolve(DATA_ROOT) ? '' : ` --data ${shellQuote(dataDirectory)}`;
+  return `${COMMAND_NAMES.startWithFlags}${data} --fresh`;
+}
+
 /** Throws if the directory has files but no record, because the directory then belongs to another program. */
 function refuseForeignDirectory(dataDirectory: string): void {
   if (!existsSync(dataDirectory)) return;
@@ -120,10 +128,13 @@ function refuseForeignDirectory(dataDirectory: string): void {
   }
   const found = readdirSync(dataDirectory).find((name) => !name.startsWith('.'));
   if (found === undefined) return;
+  const advice = existsSync(join(dataDirectory, found, IDENTITY))
+    ? `start each of its nodes with ${COMMAND_NAMES.node} and its settings, and then ${COMMAND_NAMES.proxy}, or `
+    : '';
   throw new ClusterError(
     'foreign-directory',
     `${dataDirectory} contains "${found}" but no ${RECORD_FILE}, so ${COMMAND_NAMES.start} did not make it; ` +
-      'choose an empty directory with --data DIR.',
+      `${advice}choose an empty directory with --data DIR.`,
   );
 }
 

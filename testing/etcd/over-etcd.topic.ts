@@ -1,7 +1,10 @@
 /** A proxy in front of three real members of etcd. */
-import { rmSync } from 'node:fs';
+import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
+import { execaNode } from 'execa';
+import { choosePort } from '#tools/cluster/ports.js';
+import { programFile } from '#tools/cluster/programs.js';
 import { NO_BYTES, NodeRole, RequestKind } from '#core/envelope/frames.js';
 import { decode } from '#core/protobuf/index.js';
 import {
@@ -27,7 +30,7 @@ import {
   ROOT,
   sharedEtcd,
 } from '../end-to-end/etcd-fixture.js';
-import { afterTest, until } from '../end-to-end/fixture.js';
+import { afterTest, relevo, temporaryDirectory, until } from '../end-to-end/fixture.js';
 import { IS_FULL_SIZE } from '../jest/size.js';
 import { definitionOf } from './connection.js';
 import { metricsAt } from './metrics.js';
@@ -232,6 +235,36 @@ describe('a proxy', () =>
       }
       await late.call('Maintenance/Alarm', { ...alarm, action: 'DEACTIVATE' });
       for (const client of [early, late]) await client.put('more');
+    });
+
+    test('a command finds the proxy of its directory, unless another one serves another etcd', async () => {
+      const directory = temporaryDirectory();
+      const running = join(directory, 'data/.running');
+      mkdirSync(running, { recursive: true });
+      const startByHand = async (members: readonly string[]): Promise<void> => {
+        const port = await choosePort(0, 'random', new Set());
+        const httpPort = await choosePort(0, 'random', new Set([port]));
+        const env = {
+          BACKEND: `etcd://${members.join()}`,
+          PROXY_PORT: `${port}`,
+          PROXY_HTTP_PORT: `${httpPort}`,
+        };
+        const proxy = execaNode(programFile('services/proxy'), {
+          cwd: directory,
+          env,
+          reject: false,
+        });
+        afterTest(() => proxy.kill('SIGKILL') && proxy);
+        const file = join(running, `${String(proxy.pid)}.json`);
+        await until(
+          'the proxy has recorded its address',
+          () => (statSync(file, { throwIfNoEntry: false })?.size ?? 0) > 0,
+        );
+      };
+      await startByHand((await sharedEtcd()).addresses);
+      expect(await relevo(['set', 'found', '1'], { directory })).toMatchObject({ status: 0 });
+      await startByHand(['127.0.0.1:1']);
+      expect((await relevo(['ls'], { directory })).err).toContain('proxies of several clusters');
     });
 
     test('the dashboard gives nobody more rights than etcd', async () => {

@@ -27,8 +27,10 @@ const RUNNING_DIRECTORY = '.running';
 /** The running proxies of a cluster, and the process that started them. */
 export interface RunningProxies {
   readonly processId: number;
-  /** The id or the name of the cluster. */
-  readonly clusterId: string;
+  /** The id or the name of the cluster, or null in front of etcd. */
+  readonly clusterId: string | null;
+  /** The addresses of etcd's members, which tell two etcd clusters apart. */
+  readonly etcd?: string;
   /** The addresses of the proxies, each as `host:port`. */
   readonly endpoints: readonly string[];
   /** The certificates for clients on this host, or null if the proxies do not use TLS. */
@@ -74,7 +76,7 @@ export function findDirectoryCluster(dataRoot: string): DirectoryCluster {
     return { type: 'unreachable', problem };
   }
   const endpoints = running.flatMap((each) => each.endpoints);
-  if (running.some(({ clusterId }) => clusterId !== first.clusterId)) {
+  if (running.some(({ clusterId, etcd }) => clusterId !== first.clusterId || etcd !== first.etcd)) {
     const problem =
       `proxies of several clusters run in this directory (${endpoints.join(', ')}); choose one with ` +
       '--endpoints HOST:PORT';

@@ -46,15 +46,20 @@ export function runProxy(argv: readonly string[], rules?: RouterRules): Promise<
  * RELEVO_PARENT_PIPE, does this for its own proxies.
  */
 function recordAddress(
-  { host, port, clusterName: clusterId }: ProxyConfig,
+  { host, port, clusterName, backend }: ProxyConfig,
   dataRoot: string,
   log: Log,
 ): void {
   if (process.env['RELEVO_PARENT_PIPE'] === '1' || !existsSync(dataRoot)) return;
   const isWildcard = host === '0.0.0.0' || host === '::';
   const endpoints = [endpointText(isWildcard ? '127.0.0.1' : host, port)];
+  // CLUSTER_NAME does not name an etcd cluster, and its id is unknown until a member answers.
+  const cluster =
+    backend === null
+      ? { clusterId: clusterName }
+      : { clusterId: null, etcd: backend.addresses.toSorted().join() };
   try {
-    const running = { processId: process.pid, clusterId, endpoints, tlsDirectory: null };
+    const running = { processId: process.pid, ...cluster, endpoints, tlsDirectory: null };
     process.on('exit', registerProxies(dataRoot, running));
   } catch (error) {
     log('info', 'address-not-recorded', {

@@ -39,8 +39,13 @@ export class Guard {
     return this.#checkCrossSite(request);
   }
 
+  /** Whether a viewer needs the token even to read. */
+  get readsNeedToken(): boolean {
+    return !this.#isLoopback || this.#hasTls;
+  }
+
   checkRead(request: IncomingMessage, query: URLSearchParams): Denial | null {
-    if (this.#isLoopback && !this.#hasTls) return null;
+    if (!this.readsNeedToken) return null;
     // An EventSource can't set headers, so the token may be in the query.
     return this.#checkToken(request, query.get('token'));
   }
@@ -61,9 +66,8 @@ export class Guard {
   #checkToken({ headers }: IncomingMessage, queryToken: string | null): Denial | null {
     const { token } = this.#config;
     if (token === null) {
-      const text = this.#hasTls
-        ? 'with TLS, the dashboard needs a token; set DASHBOARD_TOKEN'
-        : 'only this machine can see the dashboard; set DASHBOARD_TOKEN to allow others';
+      const text =
+        'the dashboard needs a token, because the proxy uses TLS or other machines can reach it; set DASHBOARD_TOKEN';
       return { status: 403, text };
     }
     const headerValue =
@@ -71,7 +75,7 @@ export class Guard {
     const presented = queryToken ?? String(headerValue ?? '');
     if (matchesToken(presented, token)) return null;
     const text =
-      'the token is missing or wrong; open the complete address of the dashboard, including the part after #';
+      'the token is missing or wrong; open the complete address of the dashboard, or add #token= and the value of DASHBOARD_TOKEN';
     return { status: 401, text };
   }
 

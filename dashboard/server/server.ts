@@ -153,7 +153,8 @@ export class DashboardServer {
     if (response.destroyed) return;
     const who = this.#isOverEtcd ? 'who may see the status of etcd' : 'with the role root';
     if (isAuthorised) this.#answerApi(exchange);
-    else if (url.pathname === '/api/about') sendJson(response, JSON.stringify(this.#publicAbout()));
+    else if (url.pathname === '/api/about')
+      sendJson(response, JSON.stringify(this.#publicAbout(exchange)));
     else deny(response, { status: 401, text: `this needs the login of a user ${who}` });
   }
 
@@ -169,6 +170,11 @@ export class DashboardServer {
     } else if (!this.#dataApi.answer(url.pathname, request, response)) {
       sendText(response, 404, 'the dashboard does not offer this method; use the port for clients');
     }
+  }
+
+  /** Whether a viewer needs DASHBOARD_TOKEN even to read. */
+  get readsNeedToken(): boolean {
+    return this.#guard.readsNeedToken;
   }
 
   close(): void {
@@ -227,7 +233,7 @@ export class DashboardServer {
       });
       keepOpen(ANSWER_MS_MAX);
     }
-    if (route === 'about') sendJson(response, JSON.stringify(this.#about()));
+    if (route === 'about') sendJson(response, JSON.stringify(this.#about(exchange)));
     else if (route === 'state') sendJson(response, this.#streams.snapshot());
     else if (route === 'past') sendJson(response, this.#streams.historyJson);
     else if (route === 'events') this.#openStream(exchange);
@@ -241,16 +247,23 @@ export class DashboardServer {
     else sendText(response, 404, "the dashboard's API has no such path");
   }
 
-  #publicAbout() {
-    const { control } = this.#options.config.dashboard;
-    return { control, seesCluster: false, ...(this.#isOverEtcd && { overEtcd: true }) };
+  #publicAbout({ request, url }: Exchange) {
+    const { control, token } = this.#options.config.dashboard;
+    const isRefused = this.#guard.checkRead(request, url.searchParams) !== null;
+    return {
+      control,
+      seesCluster: false,
+      ...(isRefused && { tokenProblem: token === null ? 'not-set' : 'not-given' }),
+      ...(this.#isOverEtcd && { overEtcd: true }),
+    };
   }
 
-  #about() {
+  #about(exchange: Exchange) {
     const { config, supervisor, nodes, nameOf } = this.#options;
+    const publicAbout = this.#publicAbout(exchange);
     return {
-      ...this.#publicAbout(),
-      seesCluster: true,
+      ...publicAbout,
+      seesCluster: publicAbout.tokenProblem === undefined,
       cluster: config.clusterName,
       proxy: config.name,
       processes: config.dashboard.control && supervisor !== null,

@@ -5,7 +5,7 @@
 import { render } from 'preact';
 import { listenToKeys } from './keyboard.js';
 import { startClock } from './state/clock.js';
-import { openFromUrl } from './state/startup.js';
+import { openFromUrl, watchUrlForToken } from './state/startup.js';
 import { watchTraffic } from './state/traffic.js';
 import { detectLanguage } from './texts/translations.js';
 import { App } from './views/app.js';
@@ -22,4 +22,5 @@ watchTraffic();
 watchPresentation();
 acceptFiles();
 guardDraft();
+watchUrlForToken();
 void openFromUrl();

@@ -32,6 +32,7 @@ const EXAMPLE_INTRODUCTION = `# The usual settings of Relevo. docs/settings.md h
 #   the proxy     NODES=172.31.0.11,172.31.0.12,172.31.0.13
 #                 PLAINTEXT=all
 #                 PROXY_HOST=172.31.0.14
+#                 DASHBOARD_TOKEN=    # The dashboard asks for it. Make one: openssl rand -hex 16
 #
 #   a client      RELEVO_ENDPOINTS=172.31.0.14:2379
 #                 PLAINTEXT=all

@@ -11,11 +11,13 @@ import { testLessons } from './lesson-tests.js';
 import { testControls, testCopies, testLostProxy } from './live-tests.js';
 import { testPicture } from './picture-tests.js';
 import { testPlayground } from './playground-tests.js';
+import { testToken } from './token-tests.js';
 
 needs('chromium-headless-shell, or CHROMIUM_PATH', CHROMIUM !== undefined)('the dashboard', () => {
   describe('first view', testFirstView);
   describe('controls', testControls);
   describe('without its proxy', testLostProxy);
+  describe('token', testToken);
   describe('copies', testCopies);
   describe('lecture', testLecture);
   describe('picture', testPicture);

@@ -19,7 +19,9 @@ import type {
 interface About {
   /** Whether the proxy allows changes (its setting CONTROL). */
   readonly control: boolean;
-  /** If this is false, the viewer lacks the role root and may use only the data browser. The names are then missing. */
+  /** Why the viewer may read nothing: the proxy has no DASHBOARD_TOKEN, or the viewer has not given the right one. */
+  readonly tokenProblem?: 'not-set' | 'not-given';
+  /** False without the token, or without the role root. A user without that role may use only the data browser. */
   readonly seesCluster: boolean;
   readonly cluster?: string;
   readonly proxy?: string;
@@ -73,7 +75,7 @@ export class LiveSource implements Source {
     if (!this.about.control) return t('read-only: the setting CONTROL of the proxy is off');
     return this.api.dashboardToken === null
       ? t(
-          'read-only: the token is missing. Open the complete address of the dashboard, including the part after #',
+          'read-only: the token is missing. Open the complete address of the dashboard, or add #token= and the value of DASHBOARD_TOKEN',
         )
       : null;
   }

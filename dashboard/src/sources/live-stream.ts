@@ -47,8 +47,9 @@ export class LiveStream {
       const endReason = await this.#read(signal).catch((error: unknown) => error);
       if (signal.aborted) return;
       if (endReason === 'renew') continue;
-      if (endReason instanceof Refusal && endReason.needsLogin) this.#listener.loginEnded();
-      else if (endReason instanceof Refusal) this.#listener.error(endReason.message);
+      const refusal = endReason instanceof Refusal ? endReason : null;
+      this.#listener.error(refusal?.message ?? null);
+      if (refusal?.isUnauthorised === true) this.#listener.accessEnded();
       this.#listener.silence(performance.now() - this.#receivedAt);
       await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
     }

@@ -22,11 +22,14 @@ interface Login {
 export class Refusal extends Error {
   /** The gRPC status code, or 0 if the dashboard's server itself has refused the request. */
   readonly code: number;
+  /** Whether the HTTP status says that a token or a login is missing or not enough. */
+  readonly isUnauthorised: boolean;
 
-  constructor(body: string) {
+  constructor(body: string, httpStatus?: number) {
     const { message = body.trim(), code = 0 } = parseError(body);
     super(message.replace(/^etcdserver: (mvcc: )?/, ''));
     this.code = code;
+    this.isUnauthorised = httpStatus === 401 || httpStatus === 403;
   }
 
   get needsLogin(): boolean {
@@ -52,7 +55,7 @@ export interface Request {
 export class ProxyApi {
   /** The login survives a reload of this tab. The password, which renews it, is kept only in memory. */
   readonly login = signal(JSON.parse(sessionStorage.getItem(LOGIN_KEY) ?? 'null') as Login | null);
-  /** The token from the dashboard's URL, or null if the URL had none. */
+  /** The token from the dashboard's URL or its form, or null if the user has given none. */
   readonly dashboardToken: string | null;
   #password: string | null = null;
   #hasLoggedOut = false;
@@ -110,14 +113,17 @@ export class ProxyApi {
     const headers = {
       ...request.headers,
       ...(body && { 'content-type': 'application/json' }),
-      ...(this.dashboardToken !== null && { 'x-dashboard-token': this.dashboardToken }),
+      // A valid token needs no encoding. But `fetch` throws for some characters that a wrong one may have.
+      ...(this.dashboardToken !== null && {
+        'x-dashboard-token': encodeURIComponent(this.dashboardToken),
+      }),
       ...(login && { authorization: login.token }),
     };
     const post = body && { method: 'POST', body: JSON.stringify(body) };
     const init = { headers, signal, cache: 'no-store', ...post } as const;
     const response = await fetch(`/api/${path}`, init).catch(explainFailure(request));
     if (response.ok) return response;
-    throw new Refusal(await response.text().catch(explainFailure(request)));
+    throw new Refusal(await response.text().catch(explainFailure(request)), response.status);
   }
 }
 

@@ -59,8 +59,8 @@ export interface SourceEvents {
   /** Shows an error to the user. Null removes it. */
   error(text: string | null): void;
   calls(calls: readonly CallStatus[]): void;
-  /** The proxy no longer accepts the login, or now needs one. */
-  loginEnded(): void;
+  /** The proxy no longer accepts the token or the login, or now needs one. */
+  accessEnded(): void;
   /** Reports the steps of a lesson, once the worker has run it. */
   lesson?(steps: readonly LessonStep[]): void;
   stepEnded?(): void;

@@ -73,7 +73,7 @@ const events: SourceEvents = {
   calls(latestCalls) {
     calls.value = latestCalls;
   },
-  loginEnded() {
+  accessEnded() {
     void openLive();
   },
   lesson(steps) {
@@ -138,6 +138,12 @@ export function detectLiveCluster(): void {
 
 let api: ProxyApi | undefined;
 
+/** Keeps the dashboard's token for this tab. The next `openLive` uses it. */
+export function saveToken(token: string): void {
+  sessionStorage.setItem(TOKEN_KEY, token);
+  api = undefined;
+}
+
 /** Returns false if there is no running cluster, or it does not answer. */
 export async function openLive(): Promise<boolean> {
   api ??= new ProxyApi(sessionStorage.getItem(TOKEN_KEY));
@@ -191,7 +197,8 @@ export async function applyAction(action: Action): Promise<ActionAnswer> {
   if (current === null) return { ok: false, reason: 'there is no cluster' };
   leaveLesson();
   if (readOnlyReason.value !== null) return refuse(readOnlyReason.value);
-  if (isDisconnected.value) return refuse(t('not done, because the proxy does not answer'));
+  if (isDisconnected.value)
+    return refuse(sourceError.value ?? t('not done, because the proxy does not answer'));
   if (cursor.value !== null) await forkHere();
   const answer = await current
     .applyAction(action)

@@ -3,11 +3,11 @@
  * to a server. That part may contain a shared playground, a lesson, or the dashboard's token.
  */
 import { isStandalone } from './assets.js';
-import { detectLiveCluster, openLive, openPlayground } from './commands.js';
+import { detectLiveCluster, openLive, openPlayground, saveToken } from './commands.js';
 import { openLessonLink } from './lesson-sharing.js';
 import { decompressLink } from './link.js';
 import { setPlayback } from './playback.js';
-import { playback, STANDARD_START, TOKEN_KEY } from './store.js';
+import { playback, STANDARD_START } from './store.js';
 
 /**
  * `#s=` opens a playground at a certain moment, and `#lesson=` a lesson. Otherwise this opens the running cluster, or
@@ -31,9 +31,16 @@ export async function openFromUrl(): Promise<void> {
   setPlayback({ ...playback.value, isPlaying: false });
 }
 
+/** A browser does not reload the page if the user only adds `#token=` to its address. */
+export function watchUrlForToken(): void {
+  addEventListener('hashchange', () => {
+    if (new URLSearchParams(location.hash.slice(1)).has('token')) void openFromUrl();
+  });
+}
+
 /** Keeps the token for this tab, and removes it from the URL, which the user may share. */
 function takeToken(token: string | null): void {
   if (token === null) return;
-  sessionStorage.setItem(TOKEN_KEY, token);
+  saveToken(token);
   history.replaceState(null, '', location.pathname);
 }

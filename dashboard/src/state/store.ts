@@ -70,7 +70,7 @@ export interface OpenLesson {
 
 export const lesson = signal<OpenLesson | null>(null);
 
-/** The `sessionStorage` key of the token that allows the dashboard to change a running cluster. */
+/** The `sessionStorage` key of the token that allows the dashboard to see or change a running cluster. */
 export const TOKEN_KEY = 'relevo-token';
 
 /** Derives a signal from the timeline. `read` must return a new array, because signals compare by identity. */
@@ -87,7 +87,7 @@ export const frames = fromTimeline(() => [...timeline.frames]);
 export const feed = fromTimeline(() => [...timeline.lines].sort((a, b) => a.atMs - b.atMs));
 export const periods = fromTimeline(() => [...timeline.periods]);
 
-/** True if the proxy does not answer. The newest frame is then the last known state. */
+/** True if the proxy does not answer, or refuses to send updates. The newest frame is then the last known state. */
 export const isDisconnected = computed(() => silentMs.value !== null);
 
 /** The frame (the status of the cluster) at the selected time, with the newest report of each node. */
@@ -159,7 +159,7 @@ export const controlsNodes = computed(() => {
   return !(current instanceof LiveSource) || current.about.processes === true;
 });
 
-/** This is false if the cluster has users and the viewer is not root. */
+/** This is false if the token is missing, or if the cluster has users and the viewer is not root. */
 export const seesCluster = computed(
   () => !(source.value instanceof LiveSource) || source.value.about.seesCluster,
 );

@@ -193,7 +193,10 @@ export const CLUSTER_TEXTS = {
     'Les données diffèrent entre les nœuds.',
   ],
   'The proxy does not answer.': ['El proxy no responde.', 'Le proxy ne répond pas.'],
-  'the proxy does not answer': ['el proxy no responde', 'le proxy ne répond pas'],
+  'the live cluster is not available': [
+    'el clúster real no está disponible',
+    'le cluster réel n’est pas disponible',
+  ],
   'not done, because the proxy does not answer': [
     'no se hizo, porque el proxy no responde',
     'pas fait, car le proxy ne répond pas',

@@ -222,9 +222,37 @@ export const DATA_TEXTS = {
     'solo lectura: el ajuste CONTROL del proxy está desactivado',
     'lecture seule : le réglage CONTROL du proxy est désactivé',
   ],
-  'read-only: the token is missing. Open the complete address of the dashboard, including the part after #':
+  'read-only: the token is missing. Open the complete address of the dashboard, or add #token= and the value of DASHBOARD_TOKEN':
     [
-      'solo lectura: falta el código de acceso. Abra la dirección completa del panel, con la parte que sigue a #',
-      'lecture seule : le jeton manque. Ouvrez l’adresse complète du tableau de bord, avec la partie après #',
+      'solo lectura: falta el código de acceso. Abra la dirección completa del panel, o añada #token= y el valor de DASHBOARD_TOKEN',
+      'lecture seule : le jeton manque. Ouvrez l’adresse complète du tableau de bord, ou ajoutez #token= et la valeur de DASHBOARD_TOKEN',
     ],
+  'This dashboard needs a token': [
+    'Este panel necesita un código de acceso',
+    'Ce tableau de bord demande un jeton',
+  ],
+  'Enter the value of DASHBOARD_TOKEN. It is usually in the file .env on the host of the proxy. If a command has printed an address with #token=, open that instead.':
+    [
+      'Escriba el valor de DASHBOARD_TOKEN. Suele estar en el archivo .env de la máquina del proxy. Si un comando mostró una dirección con #token=, basta con abrirla.',
+      'Saisissez la valeur de DASHBOARD_TOKEN. Elle est en général dans le fichier .env de la machine du proxy. Si une commande a affiché une adresse avec #token=, il suffit de l’ouvrir.',
+    ],
+  Token: ['Código de acceso', 'Jeton'],
+  'The proxy does not accept this token.': [
+    'El proxy no acepta este código.',
+    'Le proxy n’accepte pas ce jeton.',
+  ],
+  'open the dashboard': ['abrir el panel', 'ouvrir le tableau de bord'],
+  'The proxy is running, but it has no token yet. It needs one because other machines can reach it, or because it uses TLS.':
+    [
+      'El proxy funciona, pero aún no tiene código. Lo necesita porque otras máquinas pueden conectarse a él, o porque usa TLS.',
+      'Le proxy fonctionne, mais il n’a pas encore de jeton. Il en faut un parce que d’autres machines peuvent le joindre, ou parce qu’il utilise TLS.',
+    ],
+  'Run this on the host of the proxy, beside its file .env:': [
+    'Ejecute esto en la máquina del proxy, junto a su archivo .env:',
+    'Exécutez ceci sur la machine du proxy, à côté de son fichier .env :',
+  ],
+  'Then restart the proxy, reload this page, and enter the token.': [
+    'Después reinicie el proxy, recargue esta página y escriba el código.',
+    'Puis redémarrez le proxy, rechargez cette page et saisissez le jeton.',
+  ],
 } as const;

@@ -14,7 +14,7 @@ export const PROXY_SETTINGS = {
   host: setting('PROXY_HOST', {
     default: '127.0.0.1',
     description:
-      'The IP address on which the proxy listens, or 0.0.0.0 for all. By default, only this machine can connect.',
+      'The IP address on which the proxy listens, or 0.0.0.0 for all. The default is only this machine.',
     parser: parsers.listenAddress,
   }),
   port: setting('PROXY_PORT', {
@@ -52,7 +52,7 @@ export const PROXY_SETTINGS = {
     default: 'none',
     description:
       'The secret of the dashboard: 16 to 200 letters, digits, dashes or underscores. It is required if other ' +
-      'machines can reach the dashboard.',
+      'machines can reach the dashboard, or with TLS. The dashboard then asks for it.',
     parser: parsers.token,
   }),
   dashboardHosts: setting('DASHBOARD_HOSTS', {

@@ -325,7 +325,10 @@ export class RunningProxy {
     // The dashboard refuses the name of this machine, unless DASHBOARD_HOSTS lists it.
     const isWildcard = host === '0.0.0.0' || host === '::';
     const url = `${hasTls ? 'https' : 'http'}://${endpointText(isWildcard ? '127.0.0.1' : host, this.httpPort)}/`;
-    return dashboardToken === null ? url : `${url} (it needs DASHBOARD_TOKEN)`;
+    if (!this.#dashboard.readsNeedToken) return url;
+    return dashboardToken === null
+      ? `${url} (locked: set DASHBOARD_TOKEN in .env, and restart the proxy)`
+      : `${url} (it asks for the value of DASHBOARD_TOKEN)`;
   }
 
   #createServer(): GrpcServer {

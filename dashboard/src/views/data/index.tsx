@@ -9,11 +9,15 @@ import { Changes } from './changes.js';
 import { Keys } from './keys.js';
 import { Alarms, Leases, Members, Users } from './lists.js';
 import { Files, Replicas } from './nodes.js';
+import { TokenForm, TokenSetup } from './token.js';
 
 export function DataView() {
   const store = source.value?.store ?? null;
   if (store === null)
     return <p class="empty">{t('A recording does not contain keys and files.')}</p>;
+  const tokenProblem = live.value?.about.tokenProblem;
+  if (tokenProblem !== undefined)
+    return <div class="tab">{tokenProblem === 'not-set' ? <TokenSetup /> : <TokenForm />}</div>;
   const etcd = live.value?.store;
   const seesNodes = seesCluster.value && !isOverEtcd.value;
   const tabs = (

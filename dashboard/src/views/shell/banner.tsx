@@ -108,7 +108,8 @@ export function DisconnectedWarning() {
   if (!isDisconnected.value || cursor.value !== null) return null;
   return (
     <p class="lost notice bad" role="alert">
-      <b>{t('The proxy does not answer.')}</b>
+      {/* After a refusal, the banner above has the proxy's reason. */}
+      {sourceError.value === null && <b>{t('The proxy does not answer.')}</b>}
       <span>
         {t('The cluster has sent no update for {time}. Its state is unknown.', {
           time: formatMs(Math.round((silentMs.value ?? 0) / 1_000) * 1_000),

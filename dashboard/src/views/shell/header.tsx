@@ -97,7 +97,9 @@ function SourceButtons() {
         <button
           type="button"
           onClick={() =>
-            void openLive().then((isOpen) => isOpen || showToast(t('the proxy does not answer')))
+            void openLive().then(
+              (isOpen) => isOpen || showToast(t('the live cluster is not available')),
+            )
           }
         >
           {t('live cluster')}

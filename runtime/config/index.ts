@@ -13,7 +13,6 @@ export { DIRECTORY_MODE, FILE_MODE } from './host/file-modes.js';
 export { inferHostRole, type HostRole } from './host/host-role.js';
 export { loadNodeChoices, loadNodeConfig, type NodeConfig } from './node.js';
 export {
-  computeClusterId,
   DEFAULT_PORT,
   HTTP_PORT_OFFSET,
   listsConflict,

@@ -14,6 +14,7 @@ export async function backup(cluster: Cluster, file: string): Promise<void> {
   if (existsSync(file)) throw new Failure(`${file} exists already. Choose another name.`);
   if (file.startsWith(cluster.folder + sep))
     throw new Failure(`\`down\` deletes ${cluster.folder}. Choose another folder.`);
+  await cluster.skipUnreachable();
   await cluster.requireRoot();
   const output = new AtomicFile(file, { replaces: false });
   try {

@@ -1,12 +1,13 @@
 /** A cluster that `up` has made, and the way to its hosts: ssh, with the cluster's own key and configuration. */
 import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import type { Ec2, Instance } from './ec2.js';
 import { FILES, isInstalled, readPlan, savePlan, type Host, type Plan } from './plan.js';
-import { COMMAND, Failure, run, type Output } from './terminal.js';
+import { explainSsh, type SshFailure } from './ssh-failure.js';
+import { COMMAND, Failure, run, waitFor, type Output } from './terminal.js';
 
 /** The exit status of ssh if it gets no connection. */
 const SSH_FAILED = 255;
@@ -21,6 +22,7 @@ const TAKE_LOGIN = `[ -z "$${LOGIN}" ] || export RELEVO_USER="$${LOGIN}"; unset 
 
 export class Cluster {
   #instances: readonly Instance[] = [];
+  #unreachable: readonly SshFailure[] = [];
 
   constructor(
     readonly ec2: Ec2,
@@ -87,6 +89,40 @@ export class Cluster {
     return this.#instances;
   }
 
+  /** Makes the stack match the plan and this machine's address. Returns whether that has changed it. */
+  prepareStack(): Promise<boolean> {
+    const publicKey = readFileSync(join(this.folder, `${FILES.sshKey}.pub`), 'utf8').trim();
+    return this.ec2.prepareStack(publicKey, this.plan);
+  }
+
+  /** Tries ssh once to each running host, and returns the failures. */
+  async trySsh(): Promise<{ failures: SshFailure[]; othersAnswer: boolean }> {
+    const running = this.plan.hosts.filter((host) => this.runs(host));
+    const results = await Promise.all(
+      running.map(async ({ name }) => {
+        const { status, err } = await run('ssh', [...this.sshOptions, name, 'true']);
+        return status === 0 ? [] : [{ name, error: err }];
+      }),
+    );
+    const failures = results.flat();
+    return { failures, othersAnswer: failures.length < running.length };
+  }
+
+  /**
+   * For a command that does not need all hosts: from now on, a host that ssh does not reach counts as not running.
+   * If none answers, it opens ssh for this machine's new address. Rejects with a `Failure` if that does not help.
+   */
+  async skipUnreachable(): Promise<void> {
+    let { failures, othersAnswer } = await waitFor('ssh', this.trySsh());
+    if (failures.length === 0) return;
+    if (!othersAnswer && (await this.prepareStack()))
+      ({ failures, othersAnswer } = await waitFor('ssh', this.trySsh()));
+    if (!othersAnswer) throw new Failure(explainSsh(failures, othersAnswer, this.plan));
+    this.#unreachable = failures;
+    for (const { name, error } of failures)
+      console.error(`Continuing without ${name}: ${error.trim()}`);
+  }
+
   /** Throws a `Failure` if `up` has never come to its end. */
   requireFinished(): void {
     if (this.plan.hasServed) return;
@@ -103,13 +139,14 @@ export class Cluster {
     );
   }
 
-  /** A degraded cluster accepts writes, but has a node that is not healthy. */
-  async health(): Promise<'healthy' | 'degraded' | 'down'> {
-    if (!this.plan.hosts.some((host) => this.runs(host))) return 'down';
+  /** A degraded cluster accepts writes, but has a node that is not healthy. `report` is the text for the user. */
+  async health(): Promise<{ state: 'healthy' | 'degraded' | 'down'; report: string }> {
+    if (!this.plan.hosts.some((host) => this.runs(host))) return { state: 'down', report: '' };
     // This needs no login, and a wrong one must not look like an outage.
-    const { status } = await this.run(this.client, 'env -u RELEVO_USER relevo cluster');
-    if (status === 0) return 'healthy';
-    return DEGRADED.includes(status) ? 'degraded' : 'down';
+    const { status, out, err } = await this.run(this.client, 'env -u RELEVO_USER relevo cluster');
+    const report = `${out}${err}`;
+    if (status === 0) return { state: 'healthy', report };
+    return { state: DEGRADED.includes(status) ? 'degraded' : 'down', report };
   }
 
   /** Whether the node with this id is healthy and may vote. A cluster can be healthy while the node is a learner, or no member. */
@@ -122,7 +159,10 @@ export class Cluster {
   }
 
   runs(host: Host): boolean {
-    return this.instanceOf(host)?.state === 'running';
+    return (
+      this.instanceOf(host)?.state === 'running' &&
+      !this.#unreachable.some(({ name }) => name === host.name)
+    );
   }
 
   /** Returns undefined if the instance is terminated, or was never launched. */
@@ -136,12 +176,14 @@ export class Cluster {
     const names = this.plan.hosts.map((each) => each.name).join(', ');
     if (host === undefined) throw new Failure(`There is no host ${name}. The hosts are ${names}.`);
     const instance = this.instanceOf(host);
-    if (instance?.state === 'running') return instance;
+    if (instance !== undefined && this.runs(host)) return instance;
     throw new Failure(this.explainAbsence(host));
   }
 
   /** Says why the host does not run, and what to do. */
   explainAbsence(host: Host): string {
+    const failure = this.#unreachable.find(({ name }) => name === host.name);
+    if (failure !== undefined) return explainSsh([failure], true, this.plan);
     const instance = this.instanceOf(host);
     const isGone = instance === undefined || instance.state === 'shutting-down';
     const remedy = isGone && this.plan.hasServed ? 'replace' : 'up';
@@ -152,9 +194,8 @@ export class Cluster {
   async run(name: string, line: string): Promise<Output> {
     const output = await run('ssh', this.#sshWords(name, line), { env: SSH_ENVIRONMENT });
     if (output.status !== SSH_FAILED) return output;
-    const remedy = this.plan.from === undefined ? 'up' : 'up --from off';
     throw new Failure(
-      `${output.err}ssh does not reach ${name}. If your own address has changed, run: ${COMMAND} ${remedy}`,
+      `${output.err}ssh has lost the connection to ${name}. Repeat the command, or see: ${COMMAND} status`,
     );
   }
 
@@ -185,8 +226,6 @@ export class Cluster {
     line: string,
     options: readonly string[] = [],
   ): Promise<number> {
-    // The exit status of a session cannot tell a failed connection from Ctrl+C, so this tries one first.
-    await this.run(name, 'true');
     // With a terminal, Ctrl+C reaches the remote command. Without one, its input and output stay unchanged.
     const terminal = process.stdin.isTTY && process.stdout.isTTY ? ['-t'] : [];
     const ssh = this.spawn(name, line, 'inherit', [...terminal, ...options]);

@@ -31,7 +31,10 @@ export async function down(ec2: Ec2, consent: Consent): Promise<void> {
 
 /** The user may rely on the archive, although its keys have expired long ago. No error here may prevent the removal. */
 async function warnOfStoppedArchive(cluster: Cluster): Promise<void> {
-  const archive = await checkArchive(cluster).catch(() => null);
+  const archive = await cluster
+    .skipUnreachable()
+    .then(() => checkArchive(cluster))
+    .catch(() => null);
   if (archive?.works === true) return;
   console.log(archive?.text ?? 'The archiver cannot be reached.');
   console.log(

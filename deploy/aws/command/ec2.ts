@@ -5,9 +5,9 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { callAws, findRegion } from './aws.js';
-import { FILES, type Choices } from './plan.js';
+import { FILES, readPlan, type Choices } from './plan.js';
 import { Stack, TAG } from './stack.js';
-import { COMMAND, Failure, until } from './terminal.js';
+import { COMMAND, Failure, until, waitFor } from './terminal.js';
 
 const ZONES = 3;
 const CHECK_IP = 'https://checkip.amazonaws.com';
@@ -135,10 +135,10 @@ export class Ec2 {
     return (await this.#stack.describe()) !== null;
   }
 
-  /** Creates the stack, or changes who may reach the hosts. */
-  async prepareStack(publicKey: string, { from, appGroup = '' }: Choices): Promise<void> {
+  /** Creates the stack, or changes who may reach the hosts. Returns false if there was nothing to do. */
+  async prepareStack(publicKey: string, { from, appGroup = '' }: Choices): Promise<boolean> {
     const SshFrom = from ?? `${await findOwnAddress()}/32`;
-    await this.#stack.prepare({ PublicKey: publicKey, SshFrom, AppGroup: appGroup });
+    return this.#stack.prepare({ PublicKey: publicKey, SshFrom, AppGroup: appGroup });
   }
 
   async list(): Promise<Instance[]> {
@@ -170,12 +170,13 @@ export class Ec2 {
     };
     // A terminated instance may keep its address for a moment.
     const inUse = `${name} needs the address ${address}, but that is in use. Run the same command again later.`;
-    const { Instances } = await until(2, inUse, () =>
+    const launched = until(2, inUse, () =>
       this.#call<{ Instances: [Described] }>('run-instances', options).catch((error: unknown) => {
         if (String(error).includes('InvalidIPAddress.InUse')) return null;
         throw error;
       }),
     );
+    const { Instances } = await waitFor(`EC2 to launch ${name}`, launched);
     return { id: Instances[0].InstanceId, address: Instances[0].PrivateIpAddress };
   }
 
@@ -207,7 +208,8 @@ export class Ec2 {
       if (alive.length > 0) await this.terminate(alive.map(({ id }) => id));
       return instances.length === 0;
     };
-    await until(15, `Some instances have not ended yet. Run again: ${COMMAND} down`, terminateAll);
+    const complaint = `Some instances have not ended yet. Run again: ${COMMAND} down`;
+    await waitFor('the instances to end', until(15, complaint, terminateAll));
     // An instance that was launched a moment ago may be listed only now. The security group cannot go while it exists.
     await this.#stack.delete(terminateAll);
   }
@@ -228,11 +230,19 @@ export class Ec2 {
   }
 }
 
+/** Whether this machine has launched instances for the cluster. It does not ask AWS, which may be what has failed. */
+export function hasLaunched({ name, region }: Selection): boolean {
+  return listKnown()
+    .filter((known) => known.name === name && known.region === (region ?? known.region))
+    .flatMap(({ folder }) => readPlan(join(HOME, folder))?.hosts ?? [])
+    .some(({ instanceId }) => instanceId !== undefined);
+}
+
 /** Lists the clusters that this machine has made. */
 function listKnown() {
   return (existsSync(HOME) ? readdirSync(HOME) : []).flatMap((folder) => {
     const [, account, region, name] = /^(\d+)-([a-z-]+\d+)-(.+)$/.exec(folder) ?? [];
-    return existsSync(join(HOME, folder, FILES.plan)) ? { account, region, name } : [];
+    return existsSync(join(HOME, folder, FILES.plan)) ? { account, region, name, folder } : [];
   });
 }
 

@@ -1,21 +1,24 @@
 /** Starts and launches the instances of a plan. Nothing here terminates one. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Cluster } from './cluster.js';
-import { FILES, type Host } from './plan.js';
-import { COMMAND, Failure, run, until } from './terminal.js';
+import type { Host } from './plan.js';
+import { explainSsh } from './ssh-failure.js';
+import { Failure, STILL_COSTS, until, waitFor } from './terminal.js';
 
 const AGAIN = 'The instances are still changing their state. Run the same command again.';
+const SSH_MINUTES_MAX = 5;
+/** Most instances have booted after this time. */
+const SSH_ADVICE_MS = 40_000;
 
 /** Makes the stack match the plan, and resolves when ssh reaches each instance that exists. Returns the hosts without one. */
 export async function startHosts(cluster: Cluster): Promise<Host[]> {
-  const { ec2, folder, plan } = cluster;
-  await ec2.prepareStack(readFileSync(join(folder, `${FILES.sshKey}.pub`), 'utf8').trim(), plan);
+  const { ec2, plan } = cluster;
+  await cluster.prepareStack();
   // Until an instance has ended, it keeps its address and its vCPUs. Until it has stopped, it cannot start.
-  const instances = await until(10, AGAIN, async () => {
+  const settled = until(10, AGAIN, async () => {
     const all = await cluster.refresh();
     return all.every(({ state }) => state !== 'shutting-down' && state !== 'stopping') && all;
   });
+  const instances = await waitFor('instances that are shutting down', settled);
   const stopped = instances.filter(({ state }) => state === 'stopped').map(({ id }) => id);
   if (stopped.length > 0) {
     console.log(`Starting ${stopped.length} stopped instances ...`);
@@ -39,7 +42,8 @@ export async function launchHosts(cluster: Cluster, hosts: readonly Host[]): Pro
     cluster.save();
     console.log(`Launched ${host.name}: ${id}, ${address}`);
   }
-  if (hosts.length > 0) console.log('Waiting for ssh ...');
+  if (hosts.length === 0) return;
+  console.log('Waiting for ssh ...');
   await waitForHosts(cluster, hosts);
 }
 
@@ -53,18 +57,29 @@ async function waitForHosts(cluster: Cluster, hosts: readonly Host[]): Promise<v
     }
     return instance?.state === 'running' && instance.publicAddress !== null;
   };
-  await until(10, AGAIN, async () => {
+  const started = until(10, AGAIN, async () => {
     if (!hosts.every(runs)) await cluster.refresh();
     return hosts.every(runs);
   });
-  await Promise.all(hosts.map((host) => waitForSsh(cluster, host)));
+  await waitFor('EC2 to start the instances', started);
+  await waitFor('ssh', waitForSsh(cluster));
 }
 
-async function waitForSsh(cluster: Cluster, { name }: Host): Promise<void> {
-  const complaint =
-    `ssh does not reach ${name}. If it reaches other hosts, reboot ${name} in the console. Otherwise your network may block port 22, ` +
-    `or use another address for it. You can name the addresses, as in: ${COMMAND} up --from 203.0.113.0/24`;
-  await until(5, complaint, async () => {
-    return (await run('ssh', [...cluster.sshOptions, name, 'true'])).status === 0;
-  });
+/** A blocked port looks like a slow boot. So this names the likely cause early, but continues to wait. */
+async function waitForSsh(cluster: Cluster): Promise<void> {
+  let adviceAt = performance.now() + SSH_ADVICE_MS;
+  let complaint = '';
+  const allAnswer = async (): Promise<boolean> => {
+    const { failures, othersAnswer } = await cluster.trySsh();
+    if (failures.length === 0) return true;
+    complaint = explainSsh(failures, othersAnswer, cluster.plan);
+    if (performance.now() >= adviceAt) {
+      adviceAt = Infinity;
+      console.error(
+        `${complaint}\nIt may also be a slow boot, so this waits up to ${SSH_MINUTES_MAX} minutes. Ctrl+C is safe.\n${STILL_COSTS}`,
+      );
+    }
+    return false;
+  };
+  await until(SSH_MINUTES_MAX, () => complaint, allAnswer);
 }

@@ -9,11 +9,11 @@ import { WriteFailed } from '#runtime/lifecycle/atomic-file.js';
 import { backup } from './backup.js';
 import { Cluster } from './cluster.js';
 import { down } from './down.js';
-import { Ec2, type Selection } from './ec2.js';
+import { Ec2, hasLaunched, type Selection } from './ec2.js';
 import { proxiesOf } from './plan.js';
 import type { UpOptions } from './planning.js';
 import { files, status } from './status.js';
-import { ARGUMENTS, COMMAND, Failure, type Consent } from './terminal.js';
+import { ARGUMENTS, COMMAND, Failure, STILL_COSTS, type Consent } from './terminal.js';
 import { terminateLeader } from './terminate-leader.js';
 import { replace, up, upgrade } from './up.js';
 
@@ -72,7 +72,9 @@ add('terminate-leader', "cut the power of the leader's instance while the client
   .option('--orderly', 'let the system shut down, so that the leader hands over')
   .action(exitingWith(terminateLeader));
 add('files', 'show the keys and the newest writes of each node').action(exitingWith(files));
-add('status', 'show the instances, the cluster and the archive').action(exitingWith(status));
+add('status', 'show the instances, the cluster and the archive').action(async () => {
+  process.exitCode = await status(await openCluster());
+});
 add('dashboard', 'open a tunnel to the dashboard').action(exitingWith(dashboard));
 add('ssh <name> [command...]', 'log in to a host, or run a command there').action(exitingWith(ssh));
 add('replace', 'launch a new instance for each terminated one')
@@ -89,12 +91,23 @@ add('down', 'remove the instances, with all data, and the stack')
   .action(async (consent: Consent) => down(await openEc2(), consent));
 
 try {
+  refuseWindows();
   refuseOptionsOfNpm();
   await program.parseAsync([...ARGUMENTS.own, ...ARGUMENTS.selection], { from: 'user' });
 } catch (error) {
   if (!(error instanceof Failure || error instanceof WriteFailed)) throw error;
   console.error(error.message);
+  // Without parsed arguments, it is not known which cluster the user means.
+  if (program.args.length > 0 && hasLaunched(program.opts<Selection>())) console.error(STILL_COSTS);
   process.exitCode = 1;
+}
+
+function refuseWindows(): void {
+  if (process.platform !== 'win32') return;
+  throw new Failure(
+    'This command does not run on Windows itself, and has created nothing. Run it in WSL, or in your browser with AWS CloudShell: ' +
+      'see docs/ec2.md#in-a-browser-aws-cloudshell',
+  );
 }
 
 /** Without `--`, npm takes an option for its own, and `down --name=test` would remove another cluster. */
@@ -110,12 +123,14 @@ function refuseOptionsOfNpm(): void {
     throw new Failure(`npm has taken --${taken} for itself. ${NEEDS_DASHES}`);
 }
 
-/** Returns an action that opens the cluster. The result of `command` becomes the exit status. */
+/** Returns an action that uses the hosts that answer. The result of `command` becomes the exit status. */
 function exitingWith<Words extends unknown[]>(
   command: (cluster: Cluster, ...words: Words) => Promise<number>,
 ) {
   return async (...words: Words): Promise<void> => {
-    process.exitCode = await command(await openCluster(), ...words);
+    const cluster = await openCluster();
+    await cluster.skipUnreachable();
+    process.exitCode = await command(cluster, ...words);
   };
 }
 

@@ -116,7 +116,7 @@ export const addressesOf = (hosts: readonly Host[]): string =>
   hosts.map(({ address }) => address).join();
 
 /** For a sentence, as in `ada and bob`. */
-export const namesOf = (hosts: readonly Host[]): string =>
+export const namesOf = (hosts: readonly Pick<Host, 'name'>[]): string =>
   new Intl.ListFormat('en-GB').format(hosts.map(({ name }) => name));
 
 /** True if the installation has ended on the host's newest instance. */

@@ -1,7 +1,7 @@
 /** The CloudFormation stack of a cluster (../template.yaml). It has no instance and no data, so a failed one is simply made again. */
 import { readFileSync } from 'node:fs';
 import { callAws, explain } from './aws.js';
-import { Failure, until } from './terminal.js';
+import { Failure, until, waitFor } from './terminal.js';
 
 /** The stack and each instance have this tag, with the name of the cluster. */
 export const TAG = 'relevo-cluster';
@@ -43,10 +43,10 @@ export class Stack {
     );
   }
 
-  /** Creates the stack, or updates it if it has other parameters. The template describes them. */
+  /** Creates or updates the stack. Returns false if it already has these parameters, which the template describes. */
   async prepare(
     parameters: Readonly<Record<'PublicKey' | 'SshFrom' | 'AppGroup', string>>,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const stack = await this.#settle();
     const current = (name: string) =>
       stack?.Parameters?.find(({ ParameterKey }) => ParameterKey === name)?.ParameterValue ?? '';
@@ -56,9 +56,10 @@ export class Stack {
       );
     const isUsable = stack !== null && USABLE.test(stack.StackStatus);
     const wanted = Object.entries(parameters);
-    if (isUsable && wanted.every(([name, value]) => current(name) === value)) return;
+    if (isUsable && wanted.every(([name, value]) => current(name) === value)) return false;
     if (stack !== null && !isUsable) await this.delete();
-    console.log(
+    // Any command may come here, also one whose output goes into a pipe.
+    console.error(
       `${isUsable ? 'Updating' : 'Creating'} the stack, with ssh from ${parameters.SshFrom} ...`,
     );
     await this.#call(isUsable ? 'update-stack' : 'create-stack', {
@@ -71,6 +72,7 @@ export class Stack {
     });
     const status = (await this.#settle())?.StackStatus;
     if (status !== 'CREATE_COMPLETE' && status !== 'UPDATE_COMPLETE') throw await this.#explain();
+    return true;
   }
 
   /** `meanwhile` runs every few seconds, until the stack is gone. */
@@ -83,12 +85,12 @@ export class Stack {
   /** Waits until CloudFormation has finished its work on the stack. */
   async #settle(meanwhile?: () => Promise<unknown>): Promise<Description | null> {
     const complaint = `The stack ${this.name} is still busy. Run the same command again.`;
-    const { stack } = await until(MINUTES_MAX, complaint, async () => {
+    const settled = until(MINUTES_MAX, complaint, async () => {
       await meanwhile?.();
       const found = await this.describe();
       return found?.StackStatus.endsWith('_IN_PROGRESS') !== true && { stack: found };
     });
-    return stack;
+    return (await waitFor('CloudFormation', settled)).stack;
   }
 
   /** The events come newest first. The oldest failure of the last operation is the cause of the others. */

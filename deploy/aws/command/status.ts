@@ -35,6 +35,7 @@ export async function status(cluster: Cluster): Promise<number> {
     );
   console.log();
   cluster.requireFinished();
+  await cluster.skipUnreachable();
   const health = await cluster.runInTerminal(cluster.client, 'relevo cluster');
   if (plan.appGroup !== undefined) console.log(`\n${describeApp(cluster)}`);
   const problems = plan.hosts

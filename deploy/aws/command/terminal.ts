@@ -12,6 +12,8 @@ export const ARGUMENTS = splitArguments(process.argv.slice(2));
 /** The start of each printed command. It has the user's --region and --name, so it means the same cluster. */
 export const COMMAND = ['npm run aws --', ...ARGUMENTS.selection].join(' ');
 
+export const STILL_COSTS = `The cluster still costs money. To remove it, with its data, run: ${COMMAND} down`;
+
 /** A failure that the user can solve. Its message says how. */
 export class Failure extends Error {}
 
@@ -75,6 +77,23 @@ export async function confirm(question: string, { yes }: Consent): Promise<void>
   const answer = await lines.question(`${question} [y/N] `).catch(() => 'no');
   lines.close();
   if (!/^y(?:es)?$/i.test(answer.trim())) throw new Failure('Nothing was changed.');
+}
+
+const FIRST_NOTE_MS = 5_000;
+const NEXT_NOTE_MS = 30_000;
+
+/** Returns the result of `work`. If that is slow, it says so on the standard error, so a pipe gets no such line. */
+export async function waitFor<Value>(what: string, work: Promise<Value>): Promise<Value> {
+  const note = (waitedMs: number): void => {
+    console.error(`Waiting for ${what} (${waitedMs / 1_000} s) ...`);
+    timer = setTimeout(note, NEXT_NOTE_MS, waitedMs + NEXT_NOTE_MS);
+  };
+  let timer = setTimeout(note, FIRST_NOTE_MS, FIRST_NOTE_MS);
+  try {
+    return await work;
+  } finally {
+    clearTimeout(timer);
+  }
 }
 
 const POLL_MS = 2_000;

@@ -10,7 +10,7 @@ import { findLostNodes, isInstalled, namesOf, nodesOf, type Host } from './plan.
 import { planCluster, type UpOptions } from './planning.js';
 import { chooseSurvivor, recoverFrom } from './recovery.js';
 import { describeApp } from './status.js';
-import { COMMAND, Failure, until, type Consent } from './terminal.js';
+import { COMMAND, Failure, until, waitFor, type Consent } from './terminal.js';
 
 const NEXT_COMMANDS = [
   ['client', 'open the prompt of the client'],
@@ -25,26 +25,16 @@ const NEXT_COMMANDS = [
 export async function up(ec2: Ec2, options: UpOptions): Promise<void> {
   const cluster = await planCluster(ec2, options);
   const { plan } = cluster;
-  try {
-    // This comes before the launch, so that a failed build costs nothing.
-    await releaseOf(cluster);
-    const missing = await startHosts(cluster);
-    if (plan.hasServed)
-      refuseLost(
-        cluster,
-        missing.filter((host) => host.instanceId !== undefined),
-      );
-    await launchHosts(cluster, missing);
-    await matchCluster(cluster);
-  } catch (error) {
-    if (
-      error instanceof Failure &&
-      !plan.hasServed &&
-      plan.hosts.some((host) => host.instanceId !== undefined)
-    )
-      error.message += `\nThe instances cost money until you run: ${COMMAND} down`;
-    throw error;
-  }
+  // This comes before the launch, so that a failed build costs nothing.
+  await releaseOf(cluster);
+  const missing = await startHosts(cluster);
+  if (plan.hasServed)
+    refuseLost(
+      cluster,
+      missing.filter((host) => host.instanceId !== undefined),
+    );
+  await launchHosts(cluster, missing);
+  await matchCluster(cluster);
   if (plan.appGroup !== undefined) console.log(`\n${describeApp(cluster)}`);
   console.log('\nNext:');
   for (const [words, what] of NEXT_COMMANDS) console.log(`  ${COMMAND} ${words.padEnd(20)}${what}`);
@@ -62,7 +52,8 @@ export async function replace(cluster: Cluster, consent: Consent): Promise<void>
       ? 2 * lost.length > nodesOf(plan).length
       : lost.some(({ name }) => name === plan.recovery?.survivor);
   // An interrupted run may have given the data to a new node, without noting that.
-  if (isLost && (await cluster.health()) === 'down') await chooseSurvivor(cluster, lost, consent);
+  if (isLost && (await cluster.health()).state === 'down')
+    await chooseSurvivor(cluster, lost, consent);
   if (plan.recovery?.step === 'chosen') await recoverFrom(cluster, plan.recovery.survivor);
   // A missing login must show before a new instance costs money.
   else if (lost.length > 0) await cluster.requireRoot();
@@ -140,7 +131,8 @@ async function matchCluster(cluster: Cluster): Promise<void> {
   if (newHosts.length > 0) {
     // A new node needs a majority of the others.
     for (const host of plan.hosts)
-      if (host.isChanging && isInstalled(host)) await matchHost(cluster, host, ownRelease(host));
+      if (host.isChanging && isInstalled(host))
+        await waitFor(`the update of ${host.name}`, matchHost(cluster, host, ownRelease(host)));
     await installHosts(cluster, newHosts, release);
   }
   await changeHosts(cluster, ownRelease);
@@ -156,7 +148,7 @@ async function installHosts(
   const [first] = hosts;
   // Empty nodes would form an empty cluster, so they come after the restored one.
   if (plan.restore !== undefined && first !== undefined) {
-    await matchHost(cluster, first, release);
+    await waitFor(`the restore on ${first.name}`, matchHost(cluster, first, release));
     console.log(`Restored ${plan.restore.source} on ${first.name}.`);
     [plan.restore, plan.isRestored] = [undefined, true];
     noteInstalled(cluster, first, release);
@@ -169,13 +161,20 @@ async function installHosts(
     console.log(`Installed ${host.name}.`);
   };
   // All installations must have ended before a failure ends this program, or the next run would meet them.
-  const results = await Promise.allSettled(hosts.filter((host) => !isInstalled(host)).map(install));
+  const installations = hosts.filter((host) => !isInstalled(host)).map(install);
+  const results = await waitFor(
+    'the installation of Node.js and Relevo',
+    Promise.allSettled(installations),
+  );
   for (const result of results) if (result.status === 'rejected') throw result.reason;
   for (const node of refused) {
     const id = nodesOf(plan).indexOf(node) + 1;
     // An interrupted run may have done this already. If it has done only a part, `member replace` continues.
     if (!(await cluster.isHealthyVoter(id)))
-      await cluster.must(cluster.client, `relevo member replace ${id}`);
+      await waitFor(
+        `${node.name} to get the data`,
+        cluster.must(cluster.client, `relevo member replace ${id}`),
+      );
     noteInstalled(cluster, node, release);
     console.log(`${node.name} has the data, and is a voter again.`);
   }
@@ -197,7 +196,7 @@ async function changeHosts(cluster: Cluster, releaseFor: (host: Host) => string)
     console.log(`Updating ${host.name} ...`);
     host.isChanging = true;
     cluster.save();
-    await matchHost(cluster, host, wanted.release);
+    await waitFor(`the update of ${host.name}`, matchHost(cluster, host, wanted.release));
     if (restarts) await waitUntilHealthy(cluster);
     noteInstalled(cluster, host, wanted.release);
   }
@@ -210,8 +209,15 @@ function noteInstalled(cluster: Cluster, host: Host, release: string): void {
 }
 
 async function waitUntilHealthy(cluster: Cluster): Promise<void> {
-  const complaint = `The cluster is not healthy. To see why, run: ${COMMAND} client doctor`;
-  await until(2, complaint, async () => (await cluster.health()) === 'healthy');
+  let report = '';
+  const complaint = () =>
+    `${report}The cluster is not healthy. To see why, run: ${COMMAND} client doctor`;
+  const healthy = until(2, complaint, async () => {
+    const health = await cluster.health();
+    report = health.report;
+    return health.state === 'healthy';
+  });
+  await waitFor('all nodes to be healthy', healthy);
 }
 
 async function finish(cluster: Cluster): Promise<void> {

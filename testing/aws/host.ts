@@ -84,6 +84,7 @@ export class Host {
     cpSync(INSTANCE, join(folder, 'instance'), { recursive: true });
     mkdirSync(join(folder, 'lib/bin'), { recursive: true });
     writeFileSync(join(folder, 'lib/bin/client.mjs'), 'console.log("relevo 0.0.0")\n');
+    writeFileSync(join(folder, 'package.json'), '{}');
     return folder;
   }
 

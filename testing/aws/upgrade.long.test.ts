@@ -47,6 +47,22 @@ describe('upgrade', () => {
     assert.equal(current(), sum.slice(0, 12));
   });
 
+  test('a lower version needs --allow-downgrade or roll-back', () => {
+    const [lower, higher] = [host.artefact('1.9.0'), host.artefact('1.10.0')];
+    for (const { file, sum } of [lower, higher]) assert.equal(upgrade(file, sum).status, 0);
+    const { status, output } = upgrade(lower.file, lower.sum);
+    assert.match(output, /1\.9\.0, which is lower than this host's 1\.10\.0.*--allow-downgrade/);
+    expect([status, current(), restarts()]).toEqual([1, higher.sum.slice(0, 12), 2]);
+    for (const words of [
+      ['roll-back'],
+      ['upgrade', '--allow-downgrade', '--artefact', lower.file],
+    ]) {
+      assert.equal(upgrade(higher.file, higher.sum).status, 0);
+      assert.equal(host.install(...words).status, 0);
+      assert.equal(current(), lower.sum.slice(0, 12));
+    }
+  });
+
   test('only two releases are kept', () => {
     for (const mark of ['second', 'third', 'fourth']) {
       const { file, sum } = host.artefact(mark);
@@ -65,7 +81,8 @@ describe('upgrade', () => {
     assert.equal(restarts(), 0);
   });
 
-  test('a release that does not become ready is rolled back', () => {
+  test('a release that does not become ready is rolled back, and its log is shown', () => {
+    host.replies.push({ when: /^journalctl .*relevo-node/, out: 'unknown setting COLOUR' });
     const { file, sum } = host.artefact('second');
     // The service is ready only while the link `current` points to the first release.
     host.command(
@@ -74,7 +91,7 @@ describe('upgrade', () => {
     );
     const { status, output } = upgrade(file, sum);
     assert.equal(status, 1);
-    assert.match(output, /was rolled back; first is ready/);
+    assert.match(output, /unknown setting COLOUR[^]*was rolled back; first is ready/);
     assert.equal(current(), 'first');
     assert.equal(restarts(), 2);
   });

@@ -145,7 +145,8 @@ export async function matchHost(cluster: Cluster, host: Host, release: string): 
   words.push('--archive', archive ?? 'off');
   if (archive !== undefined) words.push('--archive-env', send(folder, FILES.archiveEnv));
   const lines = [`trap 'rm -rf ${INCOMING}' EXIT`, 'set -e', `mv ${script} .`];
-  if (isInstalled(host)) lines.push(install('upgrade'));
+  // The plan decides about the release. After an interrupted upgrade, that may be the older one.
+  if (isInstalled(host)) lines.push(install('upgrade', '--allow-downgrade'));
   if (plan.restore === undefined) lines.push(install(...words));
   else {
     const { source, options } = plan.restore;

@@ -15,7 +15,7 @@ import type { UpOptions } from './planning.js';
 import { files, status } from './status.js';
 import { ARGUMENTS, COMMAND, Failure, STILL_COSTS, type Consent } from './terminal.js';
 import { terminateLeader } from './terminate-leader.js';
-import { replace, up, upgrade } from './up.js';
+import { replace, up, upgrade, type UpgradeOptions } from './up.js';
 
 const NEEDS_DASHES = 'An option needs "--" before the command, as in: npm run aws -- up --nodes 5';
 
@@ -80,9 +80,9 @@ add('ssh <name> [command...]', 'log in to a host, or run a command there').actio
 add('replace', 'launch a new instance for each terminated one')
   .option('--yes', 'after the loss of a majority, recover without asking')
   .action(async (consent: Consent) => replace(await openCluster(), consent));
-add('upgrade', "install this clone's release, and certificates for another year").action(async () =>
-  upgrade(await openCluster()),
-);
+add('upgrade', "install this clone's release, and certificates for another year")
+  .option('--allow-downgrade', 'also if this clone has a lower version than the cluster')
+  .action(async (options: UpgradeOptions) => upgrade(await openCluster(), options));
 add('backup <file>', 'save all data on this machine').action(async (file: string) =>
   backup(await openCluster(), userPath(file)),
 );

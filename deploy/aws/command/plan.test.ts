@@ -1,6 +1,7 @@
 import {
   createPlan,
   findLostNodes,
+  isLowerVersion,
   layOutHosts,
   namesOf,
   nodesOf,
@@ -52,4 +53,13 @@ test('a node that never had data is not lost', () => {
 test('the price is that of all hosts, and is not guessed for an unknown type', () => {
   expect(describePrice(installedPlan(3))).toContain('0.08 USD an hour, or 1.95 a day');
   expect(describePrice({ ...installedPlan(3), type: 'm7i.large' })).toContain('ec2/pricing');
+});
+
+test.each([
+  ['1.9.0', '1.10.0', true],
+  ['1.10.0', '1.9.3', false],
+  ['1.2.0', '1.2.0', false],
+  ['1.2.0', '1.2.0-rc.1', false],
+])('version %s is lower than %s: %s', (version, other, isLower) => {
+  expect(isLowerVersion(version, other)).toBe(isLower);
 });

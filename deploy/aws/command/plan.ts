@@ -77,6 +77,8 @@ export interface Plan extends Choices {
   readonly hosts: Host[];
   /** The release for a new host: the name of a folder in `FILES.releases`. */
   release?: string;
+  /** The highest version that a host may have, such as `1.2.0`. */
+  version: string;
   /** The protocol version of all its releases. */
   readonly protocol: number;
   /** The cluster began with the data of a backup or an archive. */
@@ -105,7 +107,20 @@ export function layOutHosts(size: Size, subnets: readonly string[]): Host[] {
 
 export function createPlan(type: string, hosts: Host[]): Plan {
   const id = randomBytes(8).toString('hex');
-  return { id, type, hosts, protocol: PROGRAM.protocol, hasServed: false };
+  return {
+    id,
+    type,
+    hosts,
+    version: PROGRAM.release,
+    protocol: PROGRAM.protocol,
+    hasServed: false,
+  };
+}
+
+/** Compares versions such as `1.10.0` by their numbers. It ignores a suffix such as `-rc.1`, as upgrade.sh does. */
+export function isLowerVersion(version: string, other: string): boolean {
+  const numbers = (text: string) => text.replace(/[-+].*/, '');
+  return numbers(version).localeCompare(numbers(other), 'en', { numeric: true }) < 0;
 }
 
 export const nodesOf = ({ hosts }: Plan): Host[] => hosts.filter(({ role }) => role === 'node');

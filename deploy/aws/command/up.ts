@@ -6,7 +6,7 @@ import type { Cluster } from './cluster.js';
 import type { Ec2 } from './ec2.js';
 import { buildRelease, describeInstallation, makeCertificates, matchHost } from './installation.js';
 import { launchHosts, startHosts } from './instances.js';
-import { findLostNodes, isInstalled, namesOf, nodesOf, type Host } from './plan.js';
+import { findLostNodes, isInstalled, isLowerVersion, namesOf, nodesOf, type Host } from './plan.js';
 import { planCluster, type UpOptions } from './planning.js';
 import { chooseSurvivor, recoverFrom } from './recovery.js';
 import { describeApp } from './status.js';
@@ -61,14 +61,25 @@ export async function replace(cluster: Cluster, consent: Consent): Promise<void>
   await matchCluster(cluster);
 }
 
+export interface UpgradeOptions {
+  readonly allowDowngrade?: true;
+}
+
 /** Gives this clone's release and new certificates to one host after the other. New hosts get that release only when all others have it. */
-export async function upgrade(cluster: Cluster): Promise<void> {
+export async function upgrade(cluster: Cluster, options: UpgradeOptions): Promise<void> {
   const { folder, plan } = cluster;
   cluster.requireFinished();
   if (plan.protocol !== PROGRAM.protocol) {
     throw new Failure(
       `The cluster speaks version ${plan.protocol} of the protocol, and this clone version ${PROGRAM.protocol}, so they cannot run together. ` +
         'Make a backup, and restore it into a new cluster: see docs/ec2.md#back-up-and-restore',
+    );
+  }
+  const isDowngrade = isLowerVersion(PROGRAM.release, plan.version);
+  if (isDowngrade && options.allowDowngrade !== true) {
+    throw new Failure(
+      `This clone has version ${PROGRAM.release}, which is lower than the cluster's ${plan.version}, so nothing was changed. ` +
+        `Update the clone. To go back on purpose, run: ${COMMAND} upgrade --allow-downgrade`,
     );
   }
   refuseLost(
@@ -80,8 +91,11 @@ export async function upgrade(cluster: Cluster): Promise<void> {
   const release = await buildRelease(folder);
   if (release === plan.release) console.log('The cluster already has the release of this clone.');
   await makeCertificates(cluster, 'all');
+  // After an interruption, some hosts have the higher version.
+  if (!isDowngrade) plan.version = PROGRAM.release;
   await changeHosts(cluster, () => release);
   plan.release = release;
+  plan.version = PROGRAM.release;
   cluster.save();
   console.log(
     `All hosts have release ${PROGRAM.release} (${release.slice(0, 12)}), and certificates for another year.`,

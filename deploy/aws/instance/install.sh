@@ -33,6 +33,7 @@ NODES are the private addresses of all nodes, in the same order on every host:
   --replace-data         move the data of this stopped node aside; it gets new data from --restore, or from the other nodes
   --artefact FILE|URL    default: the newest relevo-*.tgz next to this script
   --sha256 SUM           the checksum of the artefact; a URL needs it, and so does a file of another user
+  --allow-downgrade      with upgrade: accept an artefact with a lower version
   --delete-data          with remove: delete the data too'
 
 readonly INSTALLED=${RELEVO_HOME:-/opt/relevo}
@@ -65,10 +66,11 @@ main() {
       exec "$RELEASE/instance/bootstrap.sh" "${words[@]}"
       ;;
     upgrade)
-      ((${#words[@]} == 1)) || fail 2 'upgrade takes only --artefact and --sha256'
+      [[ ${words[*]} =~ ^upgrade( --allow-downgrade)?$ ]] ||
+        fail 2 'upgrade takes only --artefact, --sha256 and --allow-downgrade'
       must_be_installed
       unpack "$artefact" "$sum"
-      exec "$RELEASE/instance/upgrade.sh"
+      exec "$RELEASE/instance/upgrade.sh" "${words[@]:1}"
       ;;
     roll-back) must_be_installed && exec "$INSTALLED/current/instance/upgrade.sh" --roll-back ;;
     remove)

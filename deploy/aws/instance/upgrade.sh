@@ -36,11 +36,22 @@ main() {
     say "$(basename "$release") is already running"
     return
   fi
+  # Both --roll-back and --allow-downgrade ask for an older release.
+  if (($# == 0)); then refuse_downgrade "$(version_of "$release")" "$(version_of "$old")"; fi
   "$HOME_OF_RELEASES/node" "$release/lib/bin/client.mjs" --version >/dev/null ||
     fail 1 "$(basename "$release") does not run on this host; nothing was changed"
   # Without a majority no release becomes ready, and changing the release may be what brings the majority back.
-  if [[ -n $(unit_of_role) && (! -L $LEAVING || -n ${1:-}) ]] && ! answers "$(http_port)" /readyz; then goal=/livez; fi
+  if [[ -n $(unit_of_role) && (! -L $LEAVING || ${1:-} == --roll-back) ]] && ! answers "$(http_port)" /readyz; then goal=/livez; fi
   switch_to "$release" "$old" "$goal"
+}
+
+# version_of RELEASE: prints the numbers of its version, without a suffix such as -rc.1.
+version_of() { sed -n 's/.*"version": *"\([0-9.]*\).*/\1/p' "$1/package.json"; }
+
+# refuse_downgrade NEW_VERSION OLD_VERSION
+refuse_downgrade() {
+  printf '%s\n' "$2" "$1" | sort --check=quiet --version-sort ||
+    fail 1 "the artefact has version $1, which is lower than this host's $2; nothing was changed. To go back on purpose, add --allow-downgrade"
 }
 
 # switch_to RELEASE OLD GOAL: the goal is the path that must answer, /readyz or /livez.
@@ -60,7 +71,7 @@ switch_to() {
   activate "$old"
   rm "$LEAVING"
   restart_and_wait "$goal" || fail 1 "$(basename "$old") is not ready either; see sudo journalctl -u $(unit_of_role)"
-  fail 1 "$(basename "$release") was rolled back; $(basename "$old") is $reached"
+  fail 1 "$(basename "$release") was rolled back; $(basename "$old") is $reached. Correct the cause in the log above, and run the command again"
 }
 
 activate() {
@@ -75,11 +86,17 @@ restart_and_wait() {
   local unit end=$((SECONDS + ${RELEVO_READY_SECONDS:-120}))
   unit=$(unit_of_role)
   if [[ -z $unit ]]; then return 0; fi
+  say "waiting for $unit to restart"
+  STARTED_AT=$(date +%s)
   systemctl restart --no-block "$unit"
   # The old process may still answer while it stops.
   sleep "${RELEVO_RETRY_SECONDS:-3}"
   until systemctl is-active -q "$unit" && answers "$(http_port)" "$1"; do
-    if ((SECONDS >= end)) || is_restarting "$unit"; then return 1; fi
+    if ((SECONDS >= end)) || is_restarting "$unit"; then
+      say "the log of $unit ends with:"
+      log_of "$unit" | tail -n 30
+      return 1
+    fi
     sleep 1
   done
 }

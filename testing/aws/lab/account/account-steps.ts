@@ -5,6 +5,7 @@ import { REPOSITORY } from '#testing/fault-injection/repository.js';
 import type { Step } from '../course.js';
 import { must } from '../machine/commands.js';
 import { TOOLS, type Account } from './account.js';
+import { blockedPort } from './ssh-steps.js';
 
 /** Interrupts `up` when it has launched the instances. Returns its output. */
 async function launch(account: Account, options = ''): Promise<string> {
@@ -42,6 +43,10 @@ const mistakes: Step<Account> = {
     await account.fails('up --type t4g.micro', /no x86 processor/);
     await account.fails('up </dev/null', /0\.08 USD an hour[^]*add --yes/);
     await account.type('npm run aws up --nodes 5').shows(/needs "--" before the command/);
+    const onWindows = `--import 'data:text/javascript,Object.defineProperty(process,"platform",{value:"win32"})'`;
+    await account
+      .type(`node ${onWindows} dist/deploy/aws/command/main.js up --yes`)
+      .shows(/WSL.*CloudShell/);
     const subnets = await account.aws(
       'ec2 describe-subnets --region eu-west-1 --query Subnets[].SubnetId',
     );
@@ -163,4 +168,12 @@ const stack: Step<Account> = {
   },
 };
 
-export const ACCOUNT_STEPS = [template, mistakes, foreignStack, freePlan, otherRegion, stack];
+export const ACCOUNT_STEPS = [
+  template,
+  mistakes,
+  foreignStack,
+  freePlan,
+  otherRegion,
+  stack,
+  blockedPort,
+];

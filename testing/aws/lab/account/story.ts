@@ -8,6 +8,7 @@ import { startS3Server } from '../machine/s3-server.js';
 import { GATEWAY } from '../machine/site.js';
 import { until } from '../machine/until.js';
 import type { Account } from './account.js';
+import { unreachable } from './ssh-steps.js';
 
 const SERVERS = ['ada', 'bob', 'cy', 'proxy', 'proxy2'];
 const ARCHIVE = 's3://my-bucket/relevo';
@@ -229,12 +230,18 @@ const terminateLeader: Step<Account> = {
 
 const upgrade: Step<Account> = {
   name: 'upgrade',
-  shows: 'each service gets another release and a new certificate',
+  shows:
+    'a lower version needs its option; each service gets another release and a new certificate',
   async run(account) {
     const certificates = () =>
       Promise.all(SERVERS.map((name) => account.on(name, 'cat /etc/relevo/tls/*.pem')));
     const before = await certificates();
-    await account.succeeds('upgrade', `${LOGIN} RELEVO_COMMIT=${NEXT_COMMIT}`);
+    await onLaptop(
+      account,
+      `sed -i 's/"version": "[^"]*"/"version": "99.0.0"/' ~/.relevo/aws/*/plan.json`,
+    );
+    await account.fails('upgrade', /lower than the cluster's 99\.0\.0/, LOGIN);
+    await account.succeeds('upgrade --allow-downgrade', `${LOGIN} RELEVO_COMMIT=${NEXT_COMMIT}`);
     await expectUpgraded(account);
     for (const text of await certificates())
       assert.ok(!before.includes(text), 'an old certificate');
@@ -324,6 +331,7 @@ export const STORY = [
   upgrade,
   replace,
   files,
+  unreachable,
   twoLost,
   overnight,
   restore,

@@ -1,0 +1,34 @@
+import { explainSsh } from './ssh-failure.js';
+
+const TIMEOUT = 'ssh: connect to host 203.0.113.11 port 22: Connection timed out';
+const DENIED = 'ubuntu@203.0.113.11: Permission denied (publickey).';
+
+test.each([
+  ['no host answers', TIMEOUT, false, {}, /blocks port 22.*CloudShell/],
+  [
+    'the user has named the addresses',
+    TIMEOUT,
+    false,
+    { from: '192.0.2.0/24' },
+    /Only 192.*--from off/,
+  ],
+  ['the key is refused', DENIED, false, {}, /the login fails/],
+  ['other hosts answer', TIMEOUT, true, {}, /Reboot.*-- replace$/],
+  [
+    'other hosts of an unfinished cluster answer',
+    TIMEOUT,
+    true,
+    { hasServed: false },
+    /Reboot.*-- up$/,
+  ],
+])('if %s, the error of ssh is followed by the next step', (_, error, othersAnswer, plan, step) => {
+  const text = explainSsh([{ name: 'ada', error: `${error}\r\n` }], othersAnswer, {
+    hasServed: true,
+    ...plan,
+  });
+  expect(text.split('\n').slice(0, 3)).toEqual([
+    'ssh does not reach ada:',
+    `  ${error}`,
+    expect.stringMatching(step),
+  ]);
+});

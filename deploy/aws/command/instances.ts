@@ -7,7 +7,7 @@ import { Failure, STILL_COSTS, until, waitFor } from './terminal.js';
 const AGAIN = 'The instances are still changing their state. Run the same command again.';
 const SSH_MINUTES_MAX = 5;
 /** Most instances have booted after this time. */
-const SSH_ADVICE_MS = 40_000;
+const SSH_ADVICE_MS = 30_000;
 
 /** Makes the stack match the plan, and resolves when ssh reaches each instance that exists. Returns the hosts without one. */
 export async function startHosts(cluster: Cluster): Promise<Host[]> {

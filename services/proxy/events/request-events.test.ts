@@ -84,6 +84,28 @@ test('a failover says which requests waited, and for how long', () => {
   `);
 });
 
+test.each([
+  [false, 'put city'],
+  [true, 'put'],
+])('under load, one write that waited has a line in each term (users: %s)', (authEnabled, what) => {
+  const { bench, takeTexts } = start();
+  const putMany = (first: number) =>
+    bench.request(CLIENT, ...Array.from({ length: 100 }, (_, at) => put(first + at)));
+  putMany(1);
+  bench.answerAll(1);
+  for (const next of [2, 3]) {
+    takeTexts();
+    putMany(100 * next);
+    bench.handle({ type: 'node-lost', node: next - 1 });
+    bench.pass(40);
+    bench.state(next, { role: NodeRole.leader, leader: next, term: next, authEnabled });
+    bench.answerAll(next);
+    expect(takeTexts().filter((text) => text.startsWith('put'))).toEqual([
+      `${what} → #${next} (leader) · 40 ms · attempt 2, sent after 40 ms`,
+    ]);
+  }
+});
+
 test('a follower that forwards writes and then wins an election is reported as the leader', () => {
   const { bench, takeTexts } = start();
   bench.passWithHeartbeats(1_000, [1]);

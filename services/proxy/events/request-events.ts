@@ -53,6 +53,8 @@ export class RequestEvents {
     (summary) => this.#summarise(summary),
     (topic) => this.#report(topic, phrase('summaries-begin', { topic })),
   );
+  /** The newest term in which a write that had waited has got a line. */
+  #termOfWaitedWrite = 0;
 
   constructor(health: Health, report: Report) {
     this.#health = health;
@@ -74,7 +76,11 @@ export class RequestEvents {
     const topic = type === 'write' ? type : topicOfRead(request);
     // Under load, many requests are slow at once. A log line for each of them would bury the cause.
     if (isSlow && this.#limiter.isCounting(topic)) this.#limiter.count('slow', now, node);
-    if (!this.#limiter.admit(topic, now, node)) return;
+    // The first write that has waited for a new leader shows the failover, so it has a line even under load.
+    const term = from?.state?.term ?? 0;
+    if (hasWaited && request.kind === RequestKind.write && term > this.#termOfWaitedWrite)
+      this.#termOfWaitedWrite = term;
+    else if (!this.#limiter.admit(topic, now, node)) return;
     // The log shows keys only while authentication is disabled. A node reports that authentication is enabled before
     // its next reply, so the node's known state is current, unless a follower has forwarded the reply, or the read is
     // stale.

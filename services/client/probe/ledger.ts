@@ -56,6 +56,7 @@ export class Ledger {
     appliedAfterRefusal: 0,
   };
   #writeCount = 0;
+  #writeCountAtCheck = 0;
 
   /** No key may begin with `prefix` yet, and nobody else may write such a key. */
   constructor(prefix: string) {
@@ -69,6 +70,11 @@ export class Ledger {
 
   get counts(): Readonly<WriteCounts> {
     return { ...this.#counts };
+  }
+
+  /** Whether the next write would replace a value that no read has checked. */
+  get needsCheck(): boolean {
+    return this.#writeCount - this.#writeCountAtCheck >= KEYS_IN_USE;
   }
 
   /** Returns the next write. It avoids keys with writes of unknown outcome, which could hide a duplicate. */
@@ -98,6 +104,7 @@ export class Ledger {
 
   /** Compares a read with the expected state, and then expects what was read. So each difference is reported once. */
   check(stored: ReadonlyMap<string, KeyState>): ProbeEvent[] {
+    this.#writeCountAtCheck = this.#writeCount;
     return this.#records.flatMap((record) =>
       this.#reconcileKey(record, stored.get(record.key) ?? ABSENT_KEY),
     );

@@ -28,7 +28,7 @@ const EXIT_CODES: Readonly<Record<Verdict, ExitCode>> = {
 
 const HELP = `
 Start it, and then stop the leader or terminate its host. It writes to a few
-keys of its own, reads them back after each write, and removes them at the end.
+keys of its own, reads each write back, and removes them at the end.
 A pause is the time from a request to the next successful answer. A write fails
 if it gets an error, or no answer within --timeout.
 With -o ndjson, each event is a line of JSON. -o json prints only the summary.

@@ -96,6 +96,17 @@ test('a write without an answer has failed, and is found later', async () => {
   expect(exit).toBe(1);
 });
 
+test('it writes on while reads wait, but replaces no value that it has not read', async () => {
+  world.node.ignoresReads = true;
+  const { out } = await probe([], () => untilSent(4));
+  expect(out).toMatch(/^writes +4 acknowledged/m);
+  // The fourth read is not given up, so no fifth follows it.
+  expect(world.node.requests.filter(({ kind }) => kind === RequestKind.read)).toHaveLength(4);
+  expect(out.match(/a read failed.*/g)).toEqual([
+    'a read failed: no answer came before the probe ended',
+  ]);
+});
+
 test('without an answer at the end it claims nothing; a terminal shows the pause while it lasts', async () => {
   world.isTerminal = true;
   world.environment = { NO_COLOR: '1' };

@@ -16,6 +16,8 @@ import { exitCodeForError, Interrupted } from '../exit-code.js';
 /** Nodes report their state to a proxy this often. */
 const STATUS_INTERVAL_MS = 100;
 const STATUS_TIMEOUT_MS = 2_000;
+/** A read that takes longer probably waits for a leader. */
+const SLOW_READ_MS = 50;
 /** With this delay, a cluster that refuses every write causes only one line per second. */
 const RETRY_DELAY_MS = 1_000;
 /** The timeout for the last requests after the stop signal. Removing the keys then gets the same timeout again. */
@@ -108,11 +110,11 @@ export class Probe {
     }
   }
 
-  /** Writes, reads back, and sleeps. If the leader fails during the sleep, the next request is therefore a write. */
+  /** Writes, reads back, and sleeps. */
   async #runRound(): Promise<void> {
     const { writesPerSecond, stop } = this.#options;
     const nextRoundAt = this.#now() + 1_000 / writesPerSecond;
-    const succeeded = (await this.#tryWrite()) && (await this.#readAndVerify());
+    const succeeded = (await this.#tryWrite()) && (await this.#readUnlessSlow());
     await sleepUnlessAborted(succeeded ? nextRoundAt - this.#now() : RETRY_DELAY_MS, stop);
   }
 
@@ -135,13 +137,23 @@ export class Probe {
     return true;
   }
 
+  /**
+   * Gives up a slow read if a later one can check the same writes. So it is a write that waits during an election, also
+   * if the leader fails during a read. Returns false if the read has failed.
+   */
+  async #readUnlessSlow(): Promise<boolean> {
+    if (this.#ledger.needsCheck) return this.#readAndVerify();
+    const slow = AbortSignal.timeout(SLOW_READ_MS);
+    return (await this.#readAndVerify(slow)) || slow.aborted;
+  }
+
   /** Returns whether the read got an answer. Wrong data is reported as events, and does not change the result. */
-  async #readAndVerify(): Promise<boolean> {
+  async #readAndVerify(giveUp?: AbortSignal): Promise<boolean> {
     this.#pauses.onRequest(this.#now());
     try {
       const { pairs } = await this.#client.range(
         { prefix: this.#options.prefix },
-        this.#callOptions,
+        { ...this.#callOptions, signal: giveUp ?? this.#callOptions.signal },
       );
       const stored = new Map(
         pairs.map(({ keyText, text, version }) => [keyText, { version, value: text }]),
@@ -150,7 +162,8 @@ export class Probe {
       return true;
     } catch (error) {
       if (!(error instanceof RelevoError)) throw error;
-      this.#report([{ event: 'read-failed', reason: this.#describeFailure(error) }]);
+      if (giveUp?.aborted !== true)
+        this.#report([{ event: 'read-failed', reason: this.#describeFailure(error) }]);
       return false;
     }
   }

@@ -76,6 +76,8 @@ export class MemoryNode implements Transport {
   mute = false;
   /** Requests about leases are not answered. */
   deaf = false;
+  /** Linearizable reads get no answer, as during an election. */
+  ignoresReads = false;
   /** All connections are refused. */
   down = false;
   /** Plants a fault: how often the put with this sequence number is applied. It is acknowledged in any case. */
@@ -152,6 +154,7 @@ export class MemoryNode implements Transport {
 
   #receive(connection: number, request: Request): void {
     const { id, kind, sequence } = request;
+    if (this.ignoresReads && kind === RequestKind.read) return;
     const isWrite = kind === RequestKind.write;
     if (isWrite ? this.mute : this.deaf && kind === RequestKind.leaderRead) {
       this.#connections.get(connection)?.unanswered.add(id);

@@ -10,12 +10,14 @@ import { readFileValidity } from '#runtime/tls/index.js';
 import { checkArchive } from './backup.js';
 import type { Cluster } from './cluster.js';
 import { APP, certificatesOf } from './installation.js';
+import { summariseLog } from './log-summary.js';
 import { namesOf, nodesOf, proxiesOf } from './plan.js';
 import { COMMAND, Failure } from './terminal.js';
 
 const KEYS = '/var/lib/relevo/data/keys.txt';
 const SHOWN_LINES_MAX = 20;
-const SHOWN_WRITES = 5;
+/** Enough to look past the writes that the probe makes in eight minutes. */
+const INSPECTED_WRITES = 10_000;
 /** A node writes keys.txt a moment after a write, so unequal files are read again. */
 const COMPARISONS_MAX = 5;
 
@@ -108,8 +110,11 @@ export async function files(cluster: Cluster): Promise<number> {
     for (const line of lines.slice(0, SHOWN_LINES_MAX)) console.log(line);
     if (lines.length > SHOWN_LINES_MAX)
       console.log(`(and ${lines.length - SHOWN_LINES_MAX} more lines)`);
-    const { out, err } = await cluster.run(node.name, `relevo inspect --entries ${SHOWN_WRITES}`);
-    console.log(`--- ${node.name}: the newest writes in its Raft log\n${out}${err}`);
+    const log = await cluster.run(node.name, `relevo inspect --entries ${INSPECTED_WRITES}`);
+    console.log(`--- ${node.name}: the newest writes in its Raft log`);
+    // The first line names any damage.
+    const shown = log.status === 0 ? summariseLog(log.out) : log.out.split('\n', 1);
+    console.log(`${shown.join('\n')}\n${log.err}`);
   }
   const areEqual = new Set(texts).size === 1;
   const verdict = areEqual ? 'are equal.' : 'differ. That is normal only while a client writes.';

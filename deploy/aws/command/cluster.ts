@@ -220,6 +220,15 @@ export class Cluster {
     });
   }
 
+  /** Like `spawn`, with pipes for the input and the output. Ctrl+C does not reach it, so it must end with its input. */
+  spawnDetached(name: string, line: string) {
+    return spawn('ssh', this.#sshWords(name, line), {
+      stdio: ['pipe', 'pipe', 'inherit'],
+      env: SSH_ENVIRONMENT,
+      detached: true,
+    });
+  }
+
   /** Runs a line with the user's input and output, and returns its exit status. */
   async runInTerminal(
     name: string,

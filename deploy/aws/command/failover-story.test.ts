@@ -12,6 +12,8 @@ const campaigns = (term: number, why: Phrase) => phrase('election-started', { te
 const wins = phrase('election-won', { term: 3, voters: '#3, #2', count: 2, total: 3 });
 const preVoteWon = phrase('pre-vote-won', { voters: '#3, #2' });
 const transfer = phrase('transfer-from', { node: 1 });
+const known = phrase('leader-known', { leader: 3, term: 3 });
+const put = { operation: 'put', key: 'k', node: 3, Role: phrase('leader'), ms: 25, waitedMs: 20 };
 
 test('a crash is told in the order of its causes, without repetitions and other events', () => {
   const nodes = [
@@ -26,30 +28,61 @@ test('a crash is told in the order of its causes, without repetitions and other 
     ...of(
       'bob',
       phrase('pre-vote-granted', { node: 3, Reason }),
+      notices(150),
       phrase('vote-granted', { node: 3, term: 3, Reason }),
     ),
   ];
   const proxy = of(
     'proxy',
+    phrase('node-silent', { node: 1 }),
     phrase('node-silent', { node: 2 }),
     phrase('holding', { Requests }),
-    phrase('leader-known', { leader: 3, term: 3 }),
+    known,
     phrase('released', { Requests, ms: 20 }),
-    phrase('node-silent', { node: 1 }),
-    phrase('node-lost', { node: 1, detail: 'no answer' }),
+    phrase('request-held', put),
   );
   expect(tellFailover('ada', [...proxy, ...nodes, ...structuredClone(nodes)], NAMES)).toEqual([
     'ada ended without a handover. The other nodes noticed that, and elected cy:',
     "  cy     asks for pre-votes: the leader's heartbeat is late by more than 140 ms",
+    '  proxy  ada is silent: its connection is open, but nothing arrives',
+    '  proxy  holds 1 request until there is a leader',
     '  bob    would vote for cy: I hear no leader, and both logs are empty',
     '  cy     asks for votes in term 3: cy, bob would vote for it',
     '  bob    votes for cy in term 3: both logs are empty',
     '  cy     leads in term 3 by the votes of cy, bob (2 of 3)',
-    'What happened to the requests:',
-    '  proxy  holds 1 request until there is a leader',
     '  proxy  cy leads in term 3, and gets the writes',
     '  proxy  releases 1 request after 20 ms',
-    '  proxy  ada is silent: its connection is open, but nothing arrives',
+    '  proxy  put k → cy (leader) · 25 ms · waited 20 ms in the queue',
+    'The last line is a write that waited for the election. The proxy kept it in its queue.',
+    'After 20 ms, the proxy sent it to cy. The client saw no error, only an OK after 25 ms.',
+  ]);
+});
+
+test('it follows a write to the new leader through one proxy, without a late symptom', () => {
+  const events = [
+    ...of('proxy', known, phrase('request-held', { ...put, operation: 'get' })),
+    ...of(
+      'proxy2',
+      phrase('request-held', { ...put, node: 1 }),
+      known,
+      phrase('taken-back', { node: 1, Requests, Reason: phrase('retry-deposed') }),
+      phrase('node-silent', { node: 1 }),
+      phrase('request-retried', { ...put, attempts: 2 }),
+    ),
+    ...of('cy', wins),
+  ];
+  expect(tellFailover('ada', events, NAMES)?.slice(2, -1)).toEqual([
+    '  proxy2 cy leads in term 3, and gets the writes',
+    '  proxy2 takes 1 request back from ada: another node gets the writes now',
+    '  proxy2 put k → cy (leader) · 25 ms · attempt 2, sent after 20 ms',
+    expect.stringContaining('Its first attempt did not succeed'),
+  ]);
+});
+
+test('it says so if no write has waited', () => {
+  expect(tellFailover('ada', [...of('proxy', known), ...of('cy', wins)], NAMES)?.slice(2)).toEqual([
+    '  proxy  cy leads in term 3, and gets the writes',
+    'The events show no write that had to wait.',
   ]);
 });
 

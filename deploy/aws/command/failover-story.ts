@@ -7,60 +7,115 @@ export interface HostEvent {
   readonly phrase: Phrase;
 }
 
+/** What a proxy can notice about the old leader. */
+const SYMPTOMS: Code[] = ['node-stopping', 'node-silent', 'node-lost'];
+
 /**
- * Returns a heading and the lines of the story, or null if no node has won an election. `events` begin with the end of the
- * old leader. Only those of the same host must be in order: an election is too fast to compare the clocks of two hosts.
+ * Returns the lines of the story, or null if no other node has won an election. `events` begin with the end of the old
+ * leader. Only those of the same host must be in order: an election is too fast to compare the clocks of two hosts.
+ * The story keeps that order, and orders the hosts by the messages between them.
  */
 export function tellFailover(
   oldLeader: string,
   events: readonly HostEvent[],
   names: Names,
 ): string[] | null {
-  const won = events.find(({ phrase }) => phrase.code === 'election-won');
+  const nodeOf = (event: HostEvent) => names.get(Number(valueOf(event, 'node')));
+  const write = events
+    .filter(is('request-held', 'request-retried'))
+    .find((event) => valueOf(event, 'operation') === 'put' && nodeOf(event) !== oldLeader);
+  const wins = events.filter(is('election-won')).filter(({ host }) => host !== oldLeader);
+  const won = wins.find(({ host }) => write && host === nodeOf(write)) ?? wins[0];
   if (won === undefined) return null;
-  const isOfTerm = (event: HostEvent) =>
-    parameter(event, 'term')?.value === parameter(won, 'term')?.value;
-  const isAbout = (name: string) => (event: HostEvent) =>
-    names.get(Number(parameter(event, 'node')?.value)) === name;
-  const ofTerm = events.filter(isOfTerm);
-  const aboutOldLeader = events.filter(isAbout(oldLeader));
-  const aboutWinner = events.filter(isAbout(won.host));
-  const campaigns = firstOfEachHost(ofTerm, 'election-started');
-  const election = [
-    ...firstOfEachHost(events, 'pre-vote-started'),
-    ...firstOfEachHost(aboutWinner, 'pre-vote-granted'),
-    ...campaigns,
-    ...firstOfEachHost(ofTerm, 'vote-granted'),
-    won,
-  ];
-  const routing = [
-    ...firstOfEachHost(aboutOldLeader, 'node-stopping', 'node-silent', 'node-lost'),
-    ...firstOfEachHost(aboutOldLeader, 'taken-back'),
-    ...firstOfEachHost(events, 'holding'),
-    ...firstOfEachHost(ofTerm, 'leader-known'),
-    ...firstOfEachHost(events, 'released'),
-    ...firstOfEachHost(aboutWinner, 'request-held', 'request-retried'),
-  ];
-  const isHandover = campaigns.some((event) =>
-    parameter(event, 'Reason')?.phrase?.code.startsWith('transfer-from'),
-  );
-  const format = ({ host, phrase }: HostEvent) =>
-    `  ${host.padEnd(6)} ${named(toEnglish(phrase), names)}`;
+  const { alarm, election, isHandover } = followElection(events, won, nodeOf);
+  const { before, after } = followProxy(events, won, write, (event) => nodeOf(event) === oldLeader);
   return [
     isHandover
       ? `${oldLeader} handed over to ${won.host}, so no node had to notice a failure:`
       : `${oldLeader} ended without a handover. The other nodes noticed that, and elected ${won.host}:`,
-    ...election.map(format),
-    'What happened to the requests:',
-    ...events.filter((event) => routing.includes(event)).map(format),
+    ...[...alarm, ...before, ...election, ...after].map(
+      ({ host, phrase }) => `  ${host.padEnd(6)} ${named(toEnglish(phrase), names)}`,
+    ),
+    ...(write ? explainWrite(write, won.host) : ['The events show no write that had to wait.']),
+  ];
+}
+
+/** Returns only the steps that led to `won`. Each of them answers the one before it. */
+function followElection(
+  events: readonly HostEvent[],
+  won: HostEvent,
+  nodeOf: (event: HostEvent) => string | undefined,
+) {
+  const ofWinner = upTo(events, won);
+  const campaign = ofWinner.filter(is('election-started')).slice(-1);
+  const isHandover = campaign.some((event) =>
+    parameter(event, 'Reason')?.phrase?.code.startsWith('transfer-from'),
+  );
+  const forWinner = events.filter((event) => nodeOf(event) === won.host);
+  const votes = firstOfEachHost(forWinner.filter(is('vote-granted')).filter(hasTermOf(won)));
+  if (isHandover) return { alarm: [], election: [...campaign, ...votes, won], isHandover };
+  const alarm = ofWinner.filter(is('pre-vote-started')).slice(0, 1);
+  const preVotes = votes.flatMap((vote) =>
+    upTo(forWinner, vote).filter(is('pre-vote-granted')).slice(-1),
+  );
+  return { alarm, election: [...preVotes, ...campaign, ...votes, won], isHandover };
+}
+
+/** Returns the steps of the proxy that had `write`: those before it knew the new leader, and the others. */
+function followProxy(
+  events: readonly HostEvent[],
+  won: HostEvent,
+  write: HostEvent | undefined,
+  isAboutOldLeader: (event: HostEvent) => boolean,
+) {
+  const candidates = write ? upTo(events, write) : events;
+  const known = candidates.filter(is('leader-known')).find(hasTermOf(won));
+  if (known === undefined) return { before: [], after: write ? [write] : [] };
+  const own = candidates.filter(({ host }) => host === known.host);
+  const steps = new Set([
+    // An election can be faster than the proxy's own timeout. A later symptom has caused nothing.
+    upTo(own, known)
+      .filter(isAboutOldLeader)
+      .findLast(is(...SYMPTOMS)),
+    own.filter(isAboutOldLeader).findLast(is('taken-back')),
+    own.findLast(is('holding')),
+    known,
+    own.findLast(is('released')),
+    write,
+  ]);
+  const told = own.filter((event) => steps.has(event));
+  return { before: told.slice(0, told.indexOf(known)), after: told.slice(told.indexOf(known)) };
+}
+
+function explainWrite(write: HostEvent, newLeader: string): string[] {
+  const reason = is('request-retried')(write)
+    ? 'Its first attempt did not succeed, so the proxy kept it.'
+    : 'The proxy kept it in its queue.';
+  return [
+    `The last line is a write that waited for the election. ${reason}`,
+    `After ${valueOf(write, 'waitedMs')} ms, the proxy sent it to ${newLeader}. ` +
+      `The client saw no error, only an OK after ${valueOf(write, 'ms')} ms.`,
   ];
 }
 
 const parameter = ({ phrase }: HostEvent, name: string) =>
   phrase.parameters.find((each) => each.name === name);
 
-/** Returns the first event of each host that has one of these codes. A slow election repeats its steps many times. */
-function firstOfEachHost(events: readonly HostEvent[], ...codes: Code[]): HostEvent[] {
-  const matching = events.filter(({ phrase }) => codes.some((code) => code === phrase.code));
-  return matching.filter((event) => event === matching.find(({ host }) => host === event.host));
+const valueOf = (event: HostEvent, name: string) => parameter(event, name)?.value;
+
+const hasTermOf = (other: HostEvent) => (event: HostEvent) =>
+  valueOf(event, 'term') === valueOf(other, 'term');
+
+function is(...codes: Code[]): (event: HostEvent) => boolean {
+  return ({ phrase }) => codes.some((code) => code === phrase.code);
+}
+
+/** Returns `last`, and the events of its host before it. */
+function upTo(events: readonly HostEvent[], last: HostEvent): HostEvent[] {
+  return events.slice(0, events.indexOf(last) + 1).filter(({ host }) => host === last.host);
+}
+
+/** With two proxies, each event of a node appears twice. */
+function firstOfEachHost(events: readonly HostEvent[]): HostEvent[] {
+  return events.filter((event) => event === events.find(({ host }) => host === event.host));
 }

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import type { Cluster } from './cluster.js';
 import { readEvents } from './events.js';
 import { tellFailover } from './failover-story.js';
@@ -21,6 +22,7 @@ const PROBE = `sudo sh -c '
 const WRITING_MS = 3_000;
 /** With these exit statuses of `relevo cluster`, writes continue if one more node fails. */
 const HAS_SPARE_NODE = [0, 5];
+const NO_LEADER = `No node takes the leadership. See: ${COMMAND} status`;
 
 interface Options {
   /** Shut the system down first, so that the leader can hand over. */
@@ -37,47 +39,76 @@ export async function terminateLeader(cluster: Cluster, options: Options): Promi
       `The cluster cannot lose a node now. See \`${COMMAND} status\`; if a node is gone, run: ${COMMAND} replace`,
     );
   }
-  const [{ leader, since }, probeStatus] = await whileProbing(cluster, () =>
-    failOver(cluster, options),
-  );
+  const probe = await startProbe(cluster);
+  const { leader, since } = await failOver(cluster, options).catch(async (error: unknown) => {
+    console.log((await probe.stop()).report);
+    throw error;
+  });
+  const verdict = await probe.stop();
   console.log(`\n${await readStory(cluster, leader, since)}`);
+  console.log(`\nWhat the client saw:\n${verdict.report}`);
   console.log(`\n${leader} stays terminated until you run: ${COMMAND} replace`);
-  return probeStatus;
+  return verdict.status;
 }
 
-/** Returns the result of `action`, and the exit status of the probe. */
-async function whileProbing<Result>(
-  cluster: Cluster,
-  action: () => Promise<Result>,
-): Promise<[Result, number]> {
-  const probe = cluster.spawn(cluster.client, PROBE, ['pipe', 'pipe', 'inherit']);
+/** Resolves when the probe has written for a while. `stop` returns its exit status, and its text for the user. */
+async function startProbe(cluster: Cluster) {
+  console.log(
+    'Starting `relevo probe`, a client that writes all the time and checks each write ...',
+  );
+  const probe = cluster.spawnDetached(cluster.client, PROBE);
   const ended = once(probe, 'close');
   // If the probe has ended, its exit status reports that.
-  probe.stdin?.on('error', () => undefined).write(`${process.env['RELEVO_USER'] ?? ''}\n`);
-  probe.stdout?.pipe(process.stdout, { end: false });
-  let result: Result;
-  try {
-    await Promise.race([probe.stdout && once(probe.stdout, 'data'), ended]);
-    await sleep(WRITING_MS);
-    if ((probe.exitCode ?? probe.signalCode) !== null)
-      throw new Failure('The probe has ended, so nothing was terminated.');
-    result = await action();
-    await sleep(WRITING_MS);
-  } finally {
-    probe.stdin?.end();
-    await ended;
-  }
-  return [result, probe.exitCode ?? 1];
+  probe.stdin.on('error', () => undefined).write(`${process.env['RELEVO_USER'] ?? ''}\n`);
+  let output = '';
+  probe.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
+  await Promise.race([once(probe.stdout, 'data'), ended]);
+  await sleep(WRITING_MS);
+  if ((probe.exitCode ?? probe.signalCode) !== null)
+    throw new Failure(`${output}The probe has ended, so nothing was terminated.`);
+  return {
+    async stop() {
+      probe.stdin.end();
+      await ended;
+      const status = probe.exitCode ?? 1;
+      // The probe polls the nodes, so it may see an effect before its cause. Its events matter only after a failure.
+      const report = status === 0 ? output.slice(output.lastIndexOf('\n\n')) : output;
+      return { status, report: report.trim() };
+    },
+  };
 }
 
 /** Terminates the leader, and waits for the next one. Returns the old leader, and a time just before its end. */
-async function failOver(cluster: Cluster, { orderly }: Options) {
-  const noLeader = `No node takes the leadership. See: ${COMMAND} status`;
-  const leader = await until(1, noLeader, () => findLeader(cluster));
-  const { id } = cluster.running(leader);
+async function failOver(cluster: Cluster, options: Options) {
+  const leader = await until(1, NO_LEADER, () => findLeader(cluster));
   const since = performance.now();
+  // From now on, Ctrl+C only ends the wait. The listener stays, because npm sends the signal a second time.
+  const interrupt = new AbortController();
+  const { signal } = interrupt;
+  process.on('SIGINT', () => interrupt.abort());
+  await terminate(cluster, leader, options).catch((error: unknown) => {
+    if (!signal.aborted) throw error;
+    throw new Failure(`Interrupted. To see whether ${leader} still runs: ${COMMAND} status`);
+  });
+  console.log('Waiting for a new leader. Ctrl+C stops the client, and shows the result.');
+  try {
+    await until(
+      5,
+      NO_LEADER,
+      async () => signal.aborted || ![null, leader].includes(await findLeader(cluster)),
+    );
+  } catch (error) {
+    // Ctrl+C also ends ssh.
+    if (!signal.aborted) throw error;
+  }
+  await sleepUnlessAborted(WRITING_MS, signal);
+  return { leader, since };
+}
+
+async function terminate(cluster: Cluster, leader: string, { orderly }: Options): Promise<void> {
+  const { id } = cluster.running(leader);
   console.log(
-    `Terminating ${leader} (${id}) ${orderly ? 'after an orderly' : 'without a'} shutdown ...`,
+    `Terminating the leader ${leader} (${id}) ${orderly ? 'after an orderly' : 'without a'} shutdown ...`,
   );
   if (orderly) {
     await cluster.ec2.terminate([id]);
@@ -87,8 +118,6 @@ async function failOver(cluster: Cluster, { orderly }: Options) {
     );
     await cluster.ec2.terminate([id]);
   }
-  await until(5, noLeader, async () => ![null, leader].includes(await findLeader(cluster)));
-  return { leader, since };
 }
 
 async function findLeader(cluster: Cluster): Promise<string | null> {

@@ -62,6 +62,11 @@ describe('the pages', () => {
 describe('docs/ec2.md', () => {
   const page = readFileSync(PAGE, 'utf8');
 
+  test('its first commands are those of the README', () => {
+    const { lines } = blocksOf(page).find(({ name }) => name === 'command') ?? assert.fail();
+    expect(textOf('README.md')).toContain(`sh\n${lines}\n\``);
+  });
+
   test('every block of the steps by hand is marked', () => {
     const [, byHand = assert.fail('no such section')] = page.split('\n## By hand\n');
     assert.doesNotMatch(byHand, /^```(?:sh|dotenv|ssh-config)$/m);

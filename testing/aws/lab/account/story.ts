@@ -9,6 +9,7 @@ import { GATEWAY } from '../machine/site.js';
 import { until } from '../machine/until.js';
 import type { Account } from './account.js';
 import { unreachable } from './ssh-steps.js';
+import { expectDemonstration, expectWaitingWrite } from './demonstration.js';
 
 const SERVERS = ['ada', 'bob', 'cy', 'proxy', 'proxy2'];
 const ARCHIVE = 's3://my-bucket/relevo';
@@ -23,11 +24,20 @@ const onLaptop = (account: Account, lines: string) => account.type(lines).succee
 
 /** Terminates instances without a shutdown, and waits until they are gone. */
 async function lose(account: Account, ...names: string[]): Promise<void> {
-  const find = async () => (await account.list()).filter(({ name }) => names.includes(name ?? ''));
-  const ids = (await find()).map(({ id }) => id).join(' ');
+  const ids = (await findInstances(account, names)).map(({ id }) => id).join(' ');
   await account.aws(`ec2 terminate-instances --skip-os-shutdown --instance-ids ${ids}`);
-  await until('the termination', WAIT_MS_MAX, async () => (await find()).length === 0 || undefined);
+  await untilGone(account, ...names);
 }
+
+const findInstances = async (account: Account, names: readonly string[]) =>
+  (await account.list()).filter(({ name }) => names.includes(name ?? ''));
+
+const untilGone = (account: Account, ...names: string[]) =>
+  until(
+    'the termination',
+    WAIT_MS_MAX,
+    async () => (await findInstances(account, names)).length === 0 || undefined,
+  );
 
 /** Writes a key, and waits until the bucket has its revision. */
 async function expectArchived(account: Account): Promise<string> {
@@ -86,21 +96,18 @@ async function expectAllKeys(account: Account): Promise<string> {
 const firstTry: Step<Account> = {
   name: 'first-try',
   shows:
-    'the first commands of docs/ec2.md work as printed, on the free plan with room for only four instances',
+    'the commands of the README show what they promise, on the free plan with room for only four instances',
   async run(account) {
     await account.setRules({ plan: 'FREE', quota: 8 });
     const pages = new Pages();
     const terminal = account.type(pages.take('command'));
     await terminal.shows(/no client[^]*Launch them\?/);
     terminal.answer('y');
-    await terminal.shows(/its instances \(4\) and their data\?/);
+    await terminal.shows(/its instances \(3\) and their data\?/);
     terminal.answer('y');
-    assert.match(
-      await terminal.succeeded(),
-      /OK: no write failed[^]*city = Lima[^]*are equal[^]*is a voter again/,
-    );
+    const shown = expectDemonstration(await terminal.succeeded());
     await account.setRules({});
-    return 'four hosts, from up to down';
+    return shown;
   },
 };
 
@@ -209,19 +216,27 @@ const words: Step<Account> = {
 
 const terminateLeader: Step<Account> = {
   name: 'terminate-leader',
-  shows: 'a power cut shows an election, and --orderly a handover; replace heals',
+  shows:
+    'a power cut shows an election, also after Ctrl+C, and --orderly a handover; replace heals',
   async run(account) {
-    const crash = await account.succeeds('terminate-leader', LOGIN);
-    assert.match(crash, /OK: no write failed, was lost/);
-    assert.match(
-      crash,
-      /ended without a handover[^]*vote[^]*What happened to the requests:\n +proxy/,
-    );
+    // The trap keeps the shell alive, as a user's shell stays.
+    const terminal = account.type(`trap : INT; ${LOGIN} npm run -s aws -- terminate-leader`);
+    const [, leader = ''] = await terminal.shows(/Terminating the leader (\w+)[^]*Ctrl\+C/);
+    await untilGone(account, leader);
+    terminal.interrupt();
+    await terminal.ended();
+    const crash = terminal.text;
+    assert.match(crash, /\^C[^]*What the client saw/);
+    // The cluster has users, so the line has no key.
+    expectWaitingWrite(crash, /put/);
     assert.doesNotMatch(crash, /handed over/);
     await account.fails('terminate-leader', /cannot lose a node now/, LOGIN);
     await account.fails('up', /has lost \w+\. Run: npm run aws -- replace/, LOGIN);
     await account.fails('replace', /RELEVO_USER/);
+    // The quota has no room for a seventh instance.
+    await account.setRules({ quota: 12 });
     assert.match(await account.succeeds('replace', LOGIN), /is a voter again/);
+    await account.setRules({});
     assert.match(await account.succeeds('terminate-leader --orderly', LOGIN), /handed over/);
     await account.succeeds('replace', LOGIN);
     return /longest pause.*/.exec(crash)?.[0].replaceAll(/ +/g, ' ') ?? assert.fail(crash);

@@ -77,6 +77,7 @@ function followProxy(
     upTo(own, known)
       .filter(isAboutOldLeader)
       .findLast(is(...SYMPTOMS)),
+    upTo(own, known).findLast(is('leader-unreachable')),
     own.filter(isAboutOldLeader).findLast(is('taken-back')),
     own.findLast(is('holding')),
     known,

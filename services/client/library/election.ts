@@ -7,6 +7,7 @@ import { RelevoError } from './error.js';
 import type { Leases } from './leases.js';
 import {
   isClientClosed,
+  OLDEST,
   selectCandidates,
   waitForChange,
   acquire,
@@ -21,8 +22,6 @@ export interface Leadership extends Ownership {
   /** Publishes another value. Rejects with the code `not-owner` if the leadership has ended. */
   proclaim(value: Data, options?: CallOptions): Promise<void>;
 }
-
-const OLDEST = { sortBy: 'createRevision', limit: 1 } as const;
 
 /** Candidates win in the order in which they campaigned. Clients of etcd can take part in the same election. */
 export class Election {

@@ -7,6 +7,7 @@ import { checkArguments } from './argument-checks.js';
 import { Election } from './election.js';
 import { hasCode, RelevoError } from './error.js';
 import { toFullKey } from './full-keys.js';
+import { ownHolderName } from './holder.js';
 import type { Leases } from './leases.js';
 import { Mirror } from './mirror.js';
 import {
@@ -167,7 +168,9 @@ export abstract class Keyspace {
   /**
    * Resolves when this program holds the lock. Waiters, including etcd's clients, get the lock in order of arrival. The
    * lock is not reentrant: a second call waits until the first caller releases the lock. A waiter outlives an outage. Rejects with
-   * `key-in-use` if an ordinary key begins with `name/`, because that key would block the lock.
+   * `key-in-use` if an ordinary key begins with `name/`, because that key would block the lock. A lock with a longer
+   * name, such as `name/part`, makes this one wait. The lock's key has the value `HOST pid 1234`, and the error after
+   * `timeoutMs` names the holder.
    */
   lock(this: Keys & Keyspace, name: string, options?: LockOptions): Promise<Ownership>;
   /**
@@ -221,7 +224,7 @@ async function takeLock(
   workOrOptions: LockOptions | ((lock: HeldLock) => unknown),
   options: LockOptions,
 ): Promise<unknown> {
-  const candidacy = { keys, leases: keys.lease, name, value: '' };
+  const candidacy = { keys, leases: keys.lease, name, value: ownHolderName() };
   if (typeof workOrOptions !== 'function') return take(candidacy, workOrOptions);
   const lock = await take(candidacy, options);
   return lock && runAsOwner(candidacy, lock, workOrOptions);

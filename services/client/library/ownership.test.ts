@@ -105,6 +105,32 @@ describe('a lock', () => {
       expect(await candidates()).toBe(1);
     }));
 
+  test('names the holder at a timeout, and not the waiter before it', () =>
+    withSteppedClock(async () => {
+      await relevo.election('job').campaign('ada');
+      void relevo.lock('job').catch(() => undefined);
+      await untilCandidates(2);
+      await expect(relevo.lock('job', { timeoutMs: 500 })).rejects.toThrow('"ada" holds job');
+    }));
+
+  test("shortens and escapes a hostile holder's name", () =>
+    withSteppedClock(async () => {
+      await relevo.election('job').campaign(`\x1b[2J\n\u202e"; run this${'!'.repeat(9_999)}`);
+      await expect(relevo.lock('job', { timeoutMs: 500 })).rejects.toMatchObject({
+        reason: expect.stringMatching(/^[ -~]{1,200} holds job$/) as string,
+        advice: '',
+      });
+    }));
+
+  test('times out without a holder if the cluster is gone', () =>
+    withSteppedClock(async () => {
+      await relevo.lock('job');
+      const waiting = relevo.lock('job', { timeoutMs: 500 });
+      await untilCandidates(2);
+      node.cutOff = true;
+      await expect(waiting).rejects.toMatchObject({ message: 'job was not won within 500 ms' });
+    }));
+
   test('is not won by a candidate whose key was deleted while it waited', async () => {
     const first = await relevo.lock('job');
     const second = relevo.lock('job');

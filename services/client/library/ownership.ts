@@ -9,18 +9,9 @@ import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { Deadline } from './deadline.js';
 import { hasCode, RelevoError } from './error.js';
 import { fullKeys, toFullKey } from './full-keys.js';
+import { describeHolder, isCandidate } from './holder.js';
 import type { Leases } from './leases.js';
-import { describeKey } from './results.js';
-import type {
-  CallOptions,
-  Compare,
-  Data,
-  KeptAlive,
-  Keys,
-  KeySelector,
-  LeaseId,
-  Pair,
-} from './types.js';
+import type { CallOptions, Compare, Data, KeptAlive, Keys, KeySelector, LeaseId } from './types.js';
 
 export interface LockOptions {
   /** If this program dies, the next candidate wins after this many seconds. The default is 10. */
@@ -68,6 +59,9 @@ export interface Candidacy {
   readonly name: string;
   readonly value: Data;
 }
+
+/** With these options, a range of the candidates returns the owner. */
+export const OLDEST = { sortBy: 'createRevision', limit: 1 } as const;
 
 const DEFAULT_TTL_SECONDS = 10;
 /** A candidate that gives up waits this long for its lease to be revoked. After that, the lease is left to expire. */
@@ -161,11 +155,35 @@ async function compete(candidacy: Candidacy, options: LockOptions, shouldWait: b
     }
   } catch (error) {
     throwIfClosed(candidacy);
-    await candidate?.release({ timeoutMs: WITHDRAW_TIMEOUT_MS }).catch(() => undefined);
-    throw deadline.explain(error);
+    const [explained] = await Promise.all([
+      withHolder(deadline.explain(error), candidacy, candidate?.revision ?? 0),
+      candidate?.release({ timeoutMs: WITHDRAW_TIMEOUT_MS }).catch(() => undefined),
+    ]);
+    throw explained;
   } finally {
     waits.delete(wait);
   }
+}
+
+/**
+ * Adds the holder to the timeout of a candidate that has entered at `revision`, or 0 if it has not. This needs a read,
+ * because a waiter knows only its predecessor. The error stays as it is if the read fails, or finds no older key.
+ */
+async function withHolder(
+  error: unknown,
+  { keys, name }: Candidacy,
+  revision: number,
+): Promise<unknown> {
+  if (!hasCode(error, 'timeout') || revision === 0) return error;
+  const options = { ...OLDEST, maxCreateRevision: revision - 1, timeoutMs: WITHDRAW_TIMEOUT_MS };
+  const read = await keys.range(selectCandidates(name), options).catch(() => null);
+  const holder = read?.pairs[0];
+  if (holder === undefined) return error;
+  return new RelevoError(
+    'timeout',
+    'not-done',
+    `${error.message}: ${describeHolder(name, holder)}`,
+  );
 }
 
 const isTransient = (error: unknown): boolean =>
@@ -205,10 +223,6 @@ export function selectCandidates(name: string): { readonly prefix: string } {
   if (typeof given === 'string' && given !== '') return { prefix: `${given}/` };
   throw new TypeError('the name of a lock or an election has to be text, and not empty');
 }
-
-/** The key of a candidate ends with its lease. Some clients of etcd write that in decimal. */
-const isCandidate = ({ keyText, lease }: Pair): boolean =>
-  lease !== 0 && [16, 10].some((base) => keyText.endsWith(lease.toString(base)));
 
 /** Resolves when a selected key changes after `revision`, that revision is compacted, or the watch is ended. */
 export async function waitForChange(
@@ -398,10 +412,8 @@ class Candidate implements Ownership {
       if (own?.keyText !== this.key) this.#endOwnership('its key was deleted');
       this.signal.throwIfAborted();
       if (predecessor === undefined) return true;
-      if (!isCandidate(predecessor)) {
-        const text = `${describeKey(predecessor.key)} blocks ${name}, because each key below ${name}/ counts as a candidate; choose another name, such as locks/${name}`;
-        throw new RelevoError('key-in-use', 'refused', text);
-      }
+      if (!isCandidate(predecessor))
+        throw new RelevoError('key-in-use', 'refused', describeHolder(name, predecessor));
       if (!shouldWait) return false;
       await waitForChange(keys, { key: predecessor.key }, revision, options.signal);
     }

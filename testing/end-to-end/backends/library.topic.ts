@@ -167,6 +167,7 @@ describe('the library', () =>
       const [first, second] = [await connect(), await connect()];
       const held = await first.lock('lock');
       expect(await second.tryLock('lock')).toBeNull();
+      expect((await second.get(held.key))?.text).toMatch(/^\S+ pid \d+$/);
       const [next] = await Promise.all([second.lock('lock'), held.release()]);
       expect(next.revision).toBeGreaterThan(held.revision);
       await next.release();

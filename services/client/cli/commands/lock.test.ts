@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import process from 'node:process';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Relevo } from '../../index.js';
@@ -27,11 +28,25 @@ test('a program runs with the fencing revision, and its exit code is passed on',
   expect(await other.tryLock('job')).not.toBeNull();
 });
 
-test('a lock of somebody else is not taken', async () => {
-  await other.lock('job');
-  expect(await world.run('lock', 'job', '--try')).toMatchObject({ exit: 1, out: '' });
-  const { exit, err } = await withSteppedClock(() => world.run('lock', 'job', '--timeout', '50ms'));
-  expect([exit, err]).toEqual([3, expect.stringContaining('was not won')]);
+const THIS_PROCESS = `"${hostname()} pid ${process.pid}"`;
+
+async function lockLikeEtcd(): Promise<void> {
+  await other.lease.grant(600, { lease: 255 });
+  await other.put('job/ff', '', { lease: 255 });
+}
+
+test.each<[string, () => Promise<unknown>, string]>([
+  ['a process', () => other.lock('job'), `${THIS_PROCESS} holds job\n`],
+  ['a client of etcd', lockLikeEtcd, 'the client with the lease 255 holds job\n'],
+  ['a leader', () => other.election('job').campaign('ada'), '"ada" holds job\n'],
+  ['a longer name', () => other.lock('job/7'), `${THIS_PROCESS} holds "job/7", which blocks job`],
+])('--try and a timeout name the holder: %s', async (_, take, holder) => {
+  await take();
+  const err = expect.stringContaining(holder) as string;
+  expect(await world.run('lock', 'job', '--try')).toMatchObject({ exit: 1, out: '', err });
+  const waited = await withSteppedClock(() => world.run('lock', 'job', '--timeout', '500ms'));
+  expect(waited.exit).toBe(3);
+  expect(waited.err).toContain(`job was not won within 500 ms: ${holder}`);
 });
 
 test.each([

@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events';
 import type { LockOptions, Ownership } from '../../index.js';
+import { describeHolder } from '../../library/holder.js';
 import { formatBytes } from '../output/bytes.js';
 import { printableLine } from '#core/text/safe-text.js';
 import { ExitCode, UsageError } from '../exit-code.js';
@@ -14,6 +15,7 @@ import { parseSeconds } from '../option-values.js';
 import type { Command } from '../command.js';
 
 const TTL_HELP = 'if this command dies, the next candidate wins after this time (default: 10s)';
+const HOLDER_TIMEOUT_MS = 2_000;
 const RELEASE_TIMEOUT_MS = 2_000;
 
 export const lock: Command<[string, string[]], { ttl?: number; try?: true }> = {
@@ -23,7 +25,7 @@ export const lock: Command<[string, string[]], { ttl?: number; try?: true }> = {
   options(parser) {
     parser
       .option('--ttl <time>', TTL_HELP, parseSeconds)
-      .option('--try', 'do not wait; exit code 1 if somebody else holds the lock')
+      .option('--try', 'do not wait; if the lock is held, name the holder and exit with 1')
       .addHelpText(
         'after',
         `
@@ -47,7 +49,14 @@ that it writes to must refuse a lower revision than it has seen.`,
       ? client.tryLock(name, acquireOptions)
       : client.lock(name, acquireOptions));
     if (ownership !== null) return hold(invocation, ownership, program);
-    invocation.print.note(`somebody else holds ${name}`);
+    // A lock has the keys of an election. The holder may be gone by now, and a failed read must not change the answer.
+    const holder = await client
+      .election(name)
+      .leader({ signal: invocation.signal, timeoutMs: HOLDER_TIMEOUT_MS })
+      .catch(() => null);
+    invocation.print.note(
+      holder === null ? `somebody else held ${name}` : describeHolder(name, holder),
+    );
     return ExitCode.negative;
   },
 };

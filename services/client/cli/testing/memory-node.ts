@@ -78,6 +78,8 @@ export class MemoryNode implements Transport {
   deaf = false;
   /** Linearizable reads get no answer, as during an election. */
   ignoresReads = false;
+  /** No request arrives. */
+  cutOff = false;
   /** All connections are refused. */
   down = false;
   /** Plants a fault: how often the put with this sequence number is applied. It is acknowledged in any case. */
@@ -140,6 +142,7 @@ export class MemoryNode implements Transport {
     }
     return {
       send: (requests) => {
+        if (this.cutOff) return;
         this.requests.push(...requests);
         setImmediate(() => {
           for (const request of requests) this.#receive(connection, request);

@@ -1,0 +1,39 @@
+/** Says who holds a lock. A lock's key has the holder's name as its value, which has no effect on who wins. */
+import { hostname } from 'node:os';
+import process from 'node:process';
+import { escapeControl } from '#core/text/safe-text.js';
+import { decodeUtf8 } from './results.js';
+import type { Pair } from './types.js';
+
+/** The value of an election may be a whole document. */
+const QUOTED_LENGTH_MAX = 100;
+
+/** Returns the value of this process's lock keys, such as `web-1 pid 1234`. */
+export const ownHolderName = (): string => `${hostname()} pid ${process.pid}`;
+
+/** The key of a candidate ends with its lease. Some clients of etcd write that in decimal. */
+export const isCandidate = ({ keyText, lease }: Pair): boolean =>
+  lease !== 0 && [16, 10].some((base) => keyText.endsWith(lease.toString(base)));
+
+/**
+ * Says why `pair`, a key below `name/`, blocks the lock or election `name`. The text has the form `REASON` or
+ * `REASON; ADVICE`, and is safe for a terminal.
+ */
+export function describeHolder(name: string, pair: Pair): string {
+  const { keyText, value, lease } = pair;
+  const blocks = `blocks ${name}, because each key below ${name}/ counts as a candidate`;
+  if (!isCandidate(pair))
+    return `the key ${quote(keyText)} ${blocks}; choose another name, such as locks/${name}`;
+  // etcd's clients leave the value empty.
+  const holderName = decodeUtf8(value) ?? '';
+  const holder = holderName === '' ? `the client with the lease ${lease}` : quote(holderName);
+  const held = keyText.slice(0, keyText.lastIndexOf('/'));
+  if (held === name) return `${holder} holds ${name}`;
+  return `${holder} holds ${quote(held)}, which ${blocks}; to keep them apart, use a name such as ${name}/main`;
+}
+
+/** Shortens and escapes another client's text. A semicolon in it would end the `reason` of an error. */
+function quote(text: string): string {
+  const short = text.length > QUOTED_LENGTH_MAX ? `${text.slice(0, QUOTED_LENGTH_MAX)}...` : text;
+  return escapeControl(JSON.stringify(short)).replaceAll(';', '\\u003b');
+}

@@ -37,7 +37,22 @@ const ALIAS_BOMB = Array.from(
 );
 
 test.each([
-  ['.env.local', 'export A=0\nA = "x\\ny" # note\nB=$A\nnoise', { A: 'x\ny', B: '$A' }],
+  [
+    '.env.local',
+    'export A = "x\\ny" # note\n\n #note\nB=$A #note\nC: 1\nD=',
+    { A: 'x\ny', B: '$A', C: '1', D: '' },
+  ],
+  [
+    '.env',
+    'A="x\r\nno name#\r\nB=1"#note\r\nB=\'\n\'\nC=`\n`',
+    { A: 'x\nno name#\nB=1', B: '\n', C: '\n' },
+  ],
+  [
+    'a.jsonc',
+    '\t// note\r\n{\r\n\t// "\r\n\t"a": "http://b/*c*/", /* x\n*/ "d": [1,],\n} // end',
+    { a: 'http://b/*c*/', d: '[1]' },
+  ],
+  ['a', '{ // note\n"a": 1}', { a: '1' }],
   [
     'a.yml',
     `a: 1.10\nb: {c: 007, 1.0: no}\nd: ${LONG}`,
@@ -81,7 +96,8 @@ test.each([
   ['a.yml', 'repeat too much', [`a0: &a0 ${'x'.repeat(999)}`, ...ALIAS_BOMB].join('\n')],
   ['a.yml', 'expected an object', '- a'],
   ['a.json', 'line 2: the name "a" comes', '{"a": 1,\n"a": 2}'],
-  ['a.json', 'line 2: invalid JSON', '{"a": 1,\n// note\n"b": 2}'],
+  ['a.json', 'line 3: invalid JSON', '{"a": 1, /*\n*/\nb: 2}'],
+  ['a.yml', 'it has no keys', '# note'],
   ['a.json', 'surrogate', '{"a": "\\ud800"}'],
   ['a.json', 'an empty name', '{"a": 1, "": 2}'],
   ['a.json', 'add --format consul', '[{"key": "a", "value": "true"}]'],
@@ -91,6 +107,46 @@ test.each([
   const { exit, err } = await importFile(name, text);
   expect(err).toContain(problem);
   expect([exit, await state()]).toEqual([2, {}]);
+});
+
+test.each([
+  'PASSWORD s3cret',
+  'PASS WORD=s3cret',
+  'PASSWORD:s3cret',
+  'PASSWORD:\nB=s3cret',
+  'PASSWORD=s3cret#1',
+  'db/password=s3cret',
+  '__proto__=s3cret',
+  'A=s3cret',
+])('refuses %j in a .env by its line number, and does not show it', async (line) => {
+  await client.put('app/PASSWORD', 'old');
+  const { exit, out, err } = await importFile(
+    '.env',
+    `A="1\r\n2"\n\n${line}\nZ=1`,
+    '--into app/ --prune',
+  );
+  expect(err).toContain('.env, line 4: ');
+  expect(out + err).not.toContain('s3cret');
+  expect([exit, await state()]).toEqual([2, { 'app/PASSWORD': 'old' }]);
+});
+
+test('--document chooses one document of a YAML file', async () => {
+  const text = '# note\n---\na: 1\n---\nb: 2\n---\nc: !Ref a';
+  expect((await importFile('a.yml', text)).err).toContain('--document N, from 1 to 3');
+  expect((await importFile('a.yml', text, '--document 3')).err).toContain('line 7: the tag');
+  expect((await importFile('a.yml', text, '--document 4')).err).toContain('no document 4');
+  expect((await importFile('.env', 'A=1', '--document 1')).err).toContain('only for YAML');
+  await importFile('a.yml', text, '--document 2');
+  expect(await state()).toEqual({ b: '2' });
+});
+
+test('a text export takes --into only with --prefix', async () => {
+  await client.put('staging/a', 1);
+  world.input = (await run('export staging/')).bytes;
+  const { exit, err } = await run('import - --into app/ --yes');
+  expect([exit, err]).toEqual([2, expect.stringContaining('--format json')]);
+  await run('import - --prefix staging/ --into app/ --yes');
+  expect(await state('app/')).toEqual({ a: '1' });
 });
 
 test('--into replaces --prefix and limits --prune, and the offered undo works', async () => {

@@ -5,11 +5,12 @@ import { PreconditionFailed, UsageError } from '../exit-code.js';
 import { invalid, requireSeparator } from '../formats/entries.js';
 import { IMPORT_FORMATS, readImportFile, type FileOptions } from '../formats/import-file.js';
 import type { Invocation } from '../invocation.js';
+import { parsePositiveNumber } from '../option-values.js';
 import { hasLease, planState, planSteps, stepsToCreate, type Entry } from '../undo/plan.js';
 import { addPlanOptions, runPlan, type PlanOptions } from '../undo/run-plan.js';
 import { ALL_KEYS, parseScope, type ScopeOptions } from '../undo/scope.js';
 
-type ImportOptions = PlanOptions & ScopeOptions & FileOptions & { readonly into?: string };
+type ImportOptions = PlanOptions & ScopeOptions & FileOptions;
 
 export const importKeys: Command<[string], ImportOptions> = {
   name: 'import',
@@ -23,6 +24,11 @@ export const importKeys: Command<[string], ImportOptions> = {
         new Option('--format <format>', "if the file's name or start does not tell it").choices(
           IMPORT_FORMATS,
         ),
+      )
+      .option(
+        '--document <number>',
+        'take this document of a YAML file; the first is 1',
+        parsePositiveNumber,
       )
       .option('--prefix <prefix>', "take only the file's keys with this prefix; --into replaces it")
       .option('--all', 'take all keys; this is the default without --prune')

@@ -13,7 +13,7 @@ import type { Entry } from '../undo/plan.js';
 import { isInScope, type Scope } from '../undo/scope.js';
 import { invalid } from './entries.js';
 import { parseEnv } from './env.js';
-import { parseConsul, parseJson } from './json.js';
+import { parseConsul, parseJson, toPlainJson } from './json.js';
 import { EXPORT_HEADER, parseEtcdJson, parseKeyText } from './key-text.js';
 
 /** Backups and snapshots are always recognized, so they need no name. */
@@ -26,6 +26,10 @@ const ETCDCTL_START =
 
 export interface FileOptions {
   readonly format?: Format;
+  /** Chooses one document of a YAML file. The first is 1. */
+  readonly document?: number;
+  readonly into?: string;
+  readonly prefix?: string;
   readonly prune?: true;
   readonly skipHashCheck?: true;
 }
@@ -70,6 +74,12 @@ async function* readEntries(
     yield* parseStateLines(backup.keyLines(backup.check()));
     return;
   }
+  // An export as JSON leaves its prefix out, so the same command would write other keys.
+  if (head.startsWith(EXPORT_HEADER) && options.into !== undefined && options.prefix === undefined)
+    throw invalid(
+      name,
+      'a text export has whole keys, so --into would keep their old prefix. Export with --format json, or name the old prefix with --prefix',
+    );
   if (head.startsWith('# outdated '))
     invocation.print.note(`${name} is marked as outdated: it may lack the newest writes`);
   const bytes = tryRead(name, () => toUtf8(readFileSync(path)));
@@ -81,10 +91,10 @@ function detectFormat(name: string, head: string): Format {
   if (head.startsWith(EXPORT_HEADER)) return 'text';
   // The extension need not come last, as in `.env.production` and `app.yml.gz`.
   const extensions = basename(name).toLowerCase().split('.').slice(1);
-  const named = extensions.findLast((each) => ['env', 'json', 'yaml', 'yml'].includes(each));
+  const named = extensions.findLast((each) => /^(env|jsonc?|ya?ml)$/.test(each));
   if (named === 'env') return 'env';
   if (named === 'yaml' || named === 'yml') return 'yaml';
-  const start = head.replace(/\s/g, '');
+  const start = toPlainJson(head).replace(/\s/g, '');
   if (ETCDCTL_START.test(start)) return 'etcdctl';
   if (start.startsWith('[{')) {
     if (start.includes('"flags":')) return 'consul';
@@ -94,26 +104,30 @@ function detectFormat(name: string, head: string): Format {
       'it is a list. If it has the format of consul kv export, add --format consul',
     );
   }
-  return named === 'json' || /^\{["}]/.test(start) ? 'json' : 'text';
+  return named === 'json' || named === 'jsonc' || /^\{["}]/.test(start) ? 'json' : 'text';
 }
 
 async function parse(
   format: Format,
   bytes: Buffer,
   name: string,
-  { prune }: FileOptions,
+  { prune, document }: FileOptions,
 ): Promise<Entry[]> {
+  if (document !== undefined && format !== 'yaml')
+    throw invalid(name, '--document is only for YAML. If it is YAML, add --format yaml');
   if (format === 'text') return parseKeyText(bytes, name, prune);
   if (format === 'etcdctl') return parseEtcdJson(bytes, name);
   const text = decodeUtf8(bytes);
   if (text === null) throw invalid(name, 'it is not UTF-8 text');
-  if (format === 'env') return parseEnv(text);
+  if (format === 'env') return parseEnv(text, name);
   if (format === 'consul') return parseConsul(text, name);
-  // Broken JSON may be valid YAML with another meaning.
-  if (format === 'json') parseJson(text, name);
   // Other commands start faster without the YAML package.
   const { parseNested } = await import('./nested.js');
-  return parseNested(text, name);
+  if (format === 'yaml') return parseNested(text, name, document);
+  const json = toPlainJson(text);
+  // Broken JSON may be valid YAML with another meaning.
+  parseJson(json, name);
+  return parseNested(json, name);
 }
 
 function* parseStateLines(lines: Iterable<string>): Generator<Entry> {

@@ -1,7 +1,12 @@
 /** Checks JSON, reads the output of `consul kv export`, and writes keys as JSON. `nested.ts` reads settings from JSON. */
+import stripJsonComments from 'strip-json-comments';
 import { escapeControl } from '#core/text/safe-text.js';
 import type { Entry } from '../undo/plan.js';
 import { decodeBase64, invalid, sortUnique } from './entries.js';
+
+/** Replaces comments and trailing commas, which .NET and VS Code allow, with spaces. So each line keeps its number. */
+export const toPlainJson = (text: string): string =>
+  stripJsonComments(text, { trailingCommas: true });
 
 /** Like `JSON.parse`. The error names the line, or else quotes the text around the mistake. */
 export function parseJson(text: string, name: string): unknown {

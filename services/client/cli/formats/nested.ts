@@ -2,7 +2,16 @@
  * Turns YAML into keys, and also JSON, which is a subset of it. Nested names are joined with `/`, and a list is one JSON value. This
  * reads the syntax tree, because JavaScript's values would lose the text of `1.10`, and the lines for errors.
  */
-import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument, visit } from 'yaml';
+import {
+  isAlias,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  LineCounter,
+  parseAllDocuments,
+  visit,
+} from 'yaml';
 import type { Alias, Document, Node, YAMLMap } from 'yaml';
 import { escapeControl } from '#core/text/safe-text.js';
 import type { Entry } from '../undo/plan.js';
@@ -15,9 +24,12 @@ const JSON_LITERAL = /^(true|false|null|-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?)$/
 /** Aliases may repeat this many characters in all. A few lines of nested aliases could otherwise fill the memory. */
 const REPEATED_CHARACTERS_MAX = 4_000_000;
 
-/** Returns sorted entries. Throws a PreconditionFailed, with the line, if the text is broken or ambiguous. */
-export function parseNested(text: string, name: string): Entry[] {
-  return sortUnique([...new NestedFile(text, name).entries()]);
+/**
+ * Returns sorted entries. Throws a PreconditionFailed, with the line, if the text is broken or ambiguous. A text with
+ * several documents needs `documentNumber`, which counts from 1.
+ */
+export function parseNested(text: string, name: string, documentNumber?: number): Entry[] {
+  return sortUnique([...new NestedFile(text, name, documentNumber).entries()]);
 }
 
 class NestedFile {
@@ -27,9 +39,9 @@ class NestedFile {
   readonly #aliasTargets = new Map<Alias, Node>();
   #repeatedCharacters = 0;
 
-  constructor(text: string, name: string) {
+  constructor(text: string, name: string, documentNumber: number | undefined) {
     this.#name = name;
-    this.#document = parseDocument(text, {
+    const documents = parseAllDocuments(text, {
       // In this schema, each scalar is a string.
       schema: 'failsafe',
       // The library's check takes quadratic time, so `#fields` does it.
@@ -37,14 +49,10 @@ class NestedFile {
       prettyErrors: false,
       lineCounter: this.#lines,
     });
+    this.#document = this.#choose(documents, documentNumber);
     const [error] = this.#document.errors;
-    if (error !== undefined) {
-      const problem =
-        error.code === 'MULTIPLE_DOCS'
-          ? 'a second document begins; split the file here, and import each part'
-          : error.message;
-      throw invalid(this.#locate(error.pos[0]), escapeControl(problem));
-    }
+    if (error !== undefined)
+      throw invalid(this.#locate(error.pos[0]), escapeControl(error.message));
     this.#checkTagsAndAliases();
   }
 
@@ -52,6 +60,18 @@ class NestedFile {
     const root = this.#document.contents;
     if (!isMap(root)) throw this.#invalid(root, 'expected an object, which has names and values');
     yield* this.#flatten(root, '');
+  }
+
+  #choose(documents: readonly Document.Parsed[], number: number | undefined): Document {
+    const [first, second] = documents;
+    if (first === undefined) throw invalid(this.#name, 'it has no keys');
+    if (number === undefined && second !== undefined) {
+      const problem = `a second document begins. Choose one with --document N, from 1 to ${documents.length}`;
+      throw invalid(this.#locate(second.range[0]), problem);
+    }
+    const chosen = documents[(number ?? 1) - 1];
+    if (chosen !== undefined) return chosen;
+    throw invalid(this.#name, `it has no document ${number}; the last one is ${documents.length}`);
   }
 
   *#flatten(map: YAMLMap, prefix: string): Generator<LocatedEntry> {

@@ -3,6 +3,7 @@
  * status (core/api/errors.ts), and its message says what to do next. All replicas must refuse in the same way, so a
  * message depends only on the command and the state.
  */
+import { asPrefix } from './data/key-range.js';
 import type { ByteString, KeyRange, LeaseId, RefusalCode, Refused } from './types.js';
 import { quoteKey, quoteText } from './text/descriptions.js';
 
@@ -163,10 +164,13 @@ export function mayNotWrite(user: string, range: KeyRange): Refused {
   return permissionDenied(user, `write ${describeRange(range)}`);
 }
 
-const describeRange = ({ key, end }: KeyRange): string =>
-  end === null
-    ? `key ${quoteKey(key)}`
-    : `all keys of this range, which begins with ${quoteKey(key)}`;
+function describeRange(range: KeyRange): string {
+  const key = quoteKey(range.key);
+  if (range.end === null) return `key ${key}`;
+  const prefix = asPrefix(range);
+  if (prefix === null) return `all keys of this range, which begins with ${key}`;
+  return prefix === '' ? 'all keys' : `all keys with the prefix ${key}`;
+}
 
 export function needsRoot(user: string): Refused {
   return permissionDenied(user, 'do this, which needs the role root');

@@ -52,6 +52,10 @@ export interface CliEnvironment {
    * signal.
    */
   readonly ask?: ((question: string, signal: AbortSignal) => Promise<string>) | undefined;
+  /** Like `ask`, but does not show what is typed. It resolves with null after Ctrl+C, Ctrl+D or the signal. */
+  readonly askSecret?:
+    | ((question: string, signal: AbortSignal) => Promise<string | null>)
+    | undefined;
   readonly connect: (
     endpoints: readonly string[],
     options: ConnectOptions,

@@ -13,7 +13,7 @@ export function formatShellOverview(program: string): string {
     '',
     ...GROUPS.map((group) => (group.isForPrompt ? formatNames(group) : formatGroup(group))),
     '',
-    'Common options: --endpoints HOST:PORT, --user NAME:PASSWORD, -o json',
+    'Common options: --endpoints HOST:PORT, --user NAME[:PASSWORD], -o json',
     `${MORE_HELP}\n`,
   ].join('\n');
 }

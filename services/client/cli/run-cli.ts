@@ -6,12 +6,13 @@ import { buffer } from 'node:stream/consumers';
 import { Command as Parser, CommanderError } from 'commander';
 import { toUtf8 } from '#runtime/text/encoding.js';
 import { Connections } from './connections.js';
-import { ExitCode } from './exit-code.js';
+import { ExitCode, Interrupted } from './exit-code.js';
+import { withPassword } from './login.js';
 import { refuseUnusedOptions } from './option-scopes.js';
 import { Prompt } from './prompt/prompt.js';
 import { runCommand } from './run-command.js';
 import { runLine } from './prompt/run-line.js';
-import { addGlobalOptions, loadSettings, type Settings } from './settings.js';
+import { addGlobalOptions, loadSettings, type Options, type Settings } from './settings.js';
 import type { Command } from './command.js';
 import type { CliEnvironment } from './environment.js';
 
@@ -34,8 +35,15 @@ export async function runCli(
 ): Promise<ExitCode> {
   // `relevo 6787` is short for `relevo --node 6787`. npm passes such a word on without a `--`.
   const words = /^\d+$/.test(argv[0] ?? '') ? ['--node', ...argv] : argv;
-  const settings = parseIfOnlyOptions(words, cli);
-  if (settings !== null) {
+  const options = parseIfOnlyOptions(words);
+  if (options !== null) {
+    let settings: Settings;
+    try {
+      settings = loadSettings(await withPassword(options, cli, signal), cli);
+    } catch (error) {
+      if (error instanceof Interrupted) return ExitCode.interrupted;
+      throw error;
+    }
     return terminal.isInteractive
       ? new Prompt({ ...terminal, cli, settings, commands }).run()
       : runScript(settings, commands, cli, signal);
@@ -46,7 +54,7 @@ export async function runCli(
 }
 
 /** Returns null if the arguments contain a command, or a syntax error, which `runCommand` will report. */
-function parseIfOnlyOptions(words: readonly string[], cli: CliEnvironment): Settings | null {
+function parseIfOnlyOptions(words: readonly string[]): Options | null {
   const program = addGlobalOptions(new Parser())
     .helpOption(false)
     .helpCommand(false)
@@ -57,7 +65,7 @@ function parseIfOnlyOptions(words: readonly string[], cli: CliEnvironment): Sett
     program.parse([...words], { from: 'user' });
     if (program.args.length > 0) return null;
     refuseUnusedOptions(program.opts());
-    return loadSettings(program.opts(), cli);
+    return program.opts();
   } catch (error) {
     if (error instanceof CommanderError) return null;
     throw error;

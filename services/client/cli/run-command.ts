@@ -16,6 +16,7 @@ import {
   PreconditionFailed,
   UsageError,
 } from './exit-code.js';
+import { withPassword, withPermissions } from './login.js';
 import { refuseUnusedOptions } from './option-scopes.js';
 import { formatShellOverview } from './overview.js';
 import { findNode } from './cluster/services.js';
@@ -183,10 +184,14 @@ async function invoke(
   const settings = await resolveSettings(options, context);
   if (command.failsFast === true) requireProxy(context, settings.endpoints);
   const monitor = new OutageMonitor(settings, cli, command.failsFast === true);
-  return monitor.run(context.signal, (signal) => {
+  return monitor.run(context.signal, async (signal) => {
     const { onConnecting } = monitor;
     const invocation = new Invocation(settings, cli, connections, signal, launcher, onConnecting);
-    return command.run(invocation, parser.processedArgs, options);
+    try {
+      return await command.run(invocation, parser.processedArgs, options);
+    } catch (error) {
+      throw await withPermissions(error, invocation);
+    }
   });
 }
 
@@ -195,7 +200,7 @@ async function resolveSettings(
   options: Options,
   { cli, connections, signal, launcher }: CommandContext,
 ): Promise<Settings> {
-  const settings = loadSettings(options, cli);
+  const settings = loadSettings(await withPassword(options, cli, signal), cli);
   const { via } = options;
   if (typeof via !== 'string' || via === 'proxy') return settings;
   const services = await new Invocation(settings, cli, connections, signal, launcher).services();

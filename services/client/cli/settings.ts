@@ -58,7 +58,10 @@ export function addGlobalOptions(parser: Parser, format: OutputFormat = 'table')
       '--consistency <level>',
       'how to read: linearizable or stale (RELEVO_CONSISTENCY; default: linearizable)',
     )
-    .option('--user <name:password>', 'log in as this user (RELEVO_USER; default: no login)')
+    .option(
+      '--user <name[:password]>',
+      'log in as this user; asks for a missing password (RELEVO_USER=name:password; default: no login)',
+    )
     .option(
       '--tls-dir <path>',
       'directory with the certificate of this client (TLS_DIR; default: no TLS)',

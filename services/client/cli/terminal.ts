@@ -10,6 +10,7 @@ import { Relevo } from '../index.js';
 import { StatusClient } from './cluster/status-client.js';
 import { ExitCode } from './exit-code.js';
 import { StandardStream } from './output/standard-stream.js';
+import { readSecret } from './prompt/secret.js';
 import type { CliEnvironment } from './environment.js';
 
 interface ProcessEnvironment extends CliEnvironment {
@@ -23,6 +24,7 @@ export function terminalEnvironment(): ProcessEnvironment {
   const stdout: StandardStream = new StandardStream(process.stdout, () =>
     process.exit(reportLostOutput(stdout, stderr)),
   );
+  const canAsk = isatty(0) && stderr.isTerminal;
   return {
     exit: async (code) => {
       await Promise.all([stdout.flush(), stderr.flush()]);
@@ -38,7 +40,10 @@ export function terminalEnvironment(): ProcessEnvironment {
     stdout,
     stderr,
     openInput: () => process.stdin,
-    ask: isatty(0) && stderr.isTerminal ? askAtTerminal : undefined,
+    ask: canAsk ? askAtTerminal : undefined,
+    askSecret: canAsk
+      ? (question, signal) => readSecret(process.stdin, stderr, question, signal)
+      : undefined,
     connect: (endpoints, options) => Relevo.connect(endpoints, options),
     openStatus: (endpoints, tls, clusterId) => new StatusClient(endpoints, tls, clusterId),
     now: () => performance.now(),

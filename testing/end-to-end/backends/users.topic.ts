@@ -58,6 +58,17 @@ describe('users', () =>
       }
     });
 
+    test('a refused command names the keys that its user may use', async () => {
+      const { connect, relevo } = await sharedBackend(addUsers);
+      const { auth } = await connect({ user: ROOT });
+      await auth.permit('app', 'read', { key: 'motd' });
+      const { status, err } = await relevo('ls', AS_APP);
+      expect(err).toContain(
+        'This user may:\n  read and write the keys with the prefix app/\n  read the key motd\n',
+      );
+      expect([status, err.includes('u0000')]).toEqual([2, false]);
+    });
+
     test('an undo has the rights of its user', async () => {
       const { connect, relevo } = await sharedBackend(addUsers);
       const root = await connect({ user: ROOT });

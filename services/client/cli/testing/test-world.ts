@@ -47,6 +47,7 @@ export class TestWorld implements CliEnvironment {
   input: Uint8Array = new Uint8Array(0);
   isTerminal = false;
   ask: CliEnvironment['ask'];
+  askSecret: CliEnvironment['askSecret'];
   columns = 80;
   cluster: HeardCluster | null = null;
   /** The result of a leadership transfer to the node with this id. */

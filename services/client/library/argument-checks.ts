@@ -97,7 +97,7 @@ function describeWrongType(expected: string, value: unknown): string {
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 
 /** These methods throw. All other checked methods return a promise, and reject. */
-const SYNCHRONOUS_METHODS = ['watch', 'namespace'];
+const SYNCHRONOUS_METHODS = ['watch', 'namespace', 'keepAlive'];
 
 /**
  * Wraps methods of `target`, so that invalid arguments cause a `TypeError`. A signature has a check for each

@@ -9,6 +9,7 @@ import type { MessageType, ViewsOf } from '#core/protobuf/index.js';
 import { DEFAULT_CALL, type Calls, type CallSettings } from './calls.js';
 import { encodeRequest } from '../session/encoded-request.js';
 import { ONCE } from '../session/session-types.js';
+import { checkTimeout } from './durations.js';
 import { completeResponse, type Read } from './large-responses.js';
 import {
   decodeResponse,
@@ -92,6 +93,7 @@ function toCallSettings(kind: number, options: TxnOptions): CallSettings {
   const { timeoutMs, signal, requestId, once, minRevision } = options;
   const hasSettings = (timeoutMs ?? signal ?? requestId ?? once ?? minRevision) !== undefined;
   if (!hasSettings) return DEFAULT_CALL;
+  checkTimeout(timeoutMs);
   if (kind !== RequestKind.write) {
     return { timeoutMs: timeoutMs ?? 0, minRevision: minRevision ?? 0, requestId: null, signal };
   }

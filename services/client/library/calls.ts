@@ -2,7 +2,7 @@
  * The I/O around the pure state machine `ClientSession`. `Calls` gives the state machine a clock, a timer and a
  * connection (`Link`), and turns the results into promises.
  */
-import { setMaxListeners } from 'node:events';
+import { once, setMaxListeners } from 'node:events';
 // The global `performance` is a getter, which costs time at each call.
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
@@ -15,7 +15,7 @@ import {
 } from '#core/envelope/frames.js';
 import { METHODS } from '#core/api/methods.js';
 import { IdMap } from '#core/collections/id-map.js';
-import { TIMER_MS_MAX } from '#runtime/timers/timers.js';
+import { sleepUnlessAborted, TIMER_MS_MAX } from '#runtime/timers/timers.js';
 import { RelevoError } from './error.js';
 import { formatRequestId, type Done } from './results.js';
 import { Inbox } from '../session/inbox.js';
@@ -148,10 +148,12 @@ export class Calls {
   #timerAt = Infinity;
   /** Without a login, requests are anonymous unless their settings name a caller. */
   login: UserLogin | null = null;
+  readonly #closing = new AbortController();
   readonly #closed = new AbortController();
   /** Whether `close` has begun, and only `RELEASE_METHODS` may still be called. */
   #isReleasing = false;
-  #closeListeners: (() => void)[] = [];
+  /** The number of calls of `close` whose timeout has not passed. */
+  #closersWithTimeLeft = 0;
   /** Set when `close` waits for the pending calls. */
   #onWaiterRemoved: ((waiter: Waiter) => void) | null = null;
   /** Set while `connect` waits for the first connection. */
@@ -221,7 +223,6 @@ export class Calls {
     convert: (done: Done) => Result,
   ): Promise<Result> {
     const { timeoutMs, minRevision, requestId, signal, onMessage, caller } = settings;
-    checkTimeout(timeoutMs);
     if (signal?.aborted) return Promise.reject(notSentError('cancelled', requestId));
     if (this.#isReleasing && !RELEASE_METHODS.includes(request.method)) {
       return Promise.reject(notSentError('closed', requestId));
@@ -341,28 +342,29 @@ export class Calls {
   };
 
   /**
-   * Ends the watches. Waits for `work`, during which calls are still allowed, then for the pending calls, and then for `releaseLocks`.
-   * After that it ends the session and the connection. Aborts after `timeoutMs`. `releaseLocks` may only revoke leases. If it is given,
-   * leases can be kept alive until it has ended. Neither may reject.
+   * Ends the watches. Waits for `work`, during which calls are still allowed, then for the pending calls, and then for
+   * `releaseLocks`. After that it ends the session and the connection. `releaseLocks` may only revoke leases, which can
+   * be kept alive until it has ended. Neither may reject. It aborts when the `timeoutMs` of all its callers has passed.
    */
-  close(
+  async close(
     timeoutMs: number,
-    releaseLocks: (() => Promise<unknown>) | null = null,
-    work: Promise<unknown> | null = null,
+    releaseLocks: () => Promise<unknown>,
+    work: Promise<unknown> | null,
   ): Promise<void> {
-    if (this.closed.aborted) return Promise.resolve();
-    return new Promise((resolve) => {
-      const timer = setTimeout(() => this.abort(), timeoutMs);
-      this.#closeListeners.push(() => {
-        clearTimeout(timer);
-        resolve();
-      });
-      if (this.#closeListeners.length > 1) return;
-      const close = (): void => this.#handle({ type: 'close' });
+    if (this.closed.aborted) return;
+    const closed = once(this.closed, 'abort');
+    if (!this.closing.aborted) {
+      this.#closing.abort();
       this.#handle({ type: 'end-watches' });
-      if (releaseLocks === null) close();
-      else void this.#drain(work).then(releaseLocks).then(close);
-    });
+      void this.#drain(work)
+        .then(releaseLocks)
+        .then(() => this.#handle({ type: 'close' }));
+    }
+    this.#closersWithTimeLeft += 1;
+    await sleepUnlessAborted(timeoutMs, this.closed);
+    this.#closersWithTimeLeft -= 1;
+    if (this.#closersWithTimeLeft === 0) this.abort();
+    await closed;
   }
 
   /** Waits for `work`, and for the calls that are pending then, except for streams, which may never end. */
@@ -378,9 +380,9 @@ export class Calls {
     });
   }
 
-  /** Whether the client closes, or has closed. */
-  get isClosing(): boolean {
-    return this.closed.aborted || this.#closeListeners.length > 0;
+  /** It is aborted when the client begins to close. */
+  get closing(): AbortSignal {
+    return this.#closing.signal;
   }
 
   /** Fails all pending calls, and closes the connection at once. */
@@ -391,7 +393,6 @@ export class Calls {
   /** Resolves with the first connection. If it rejects (with a RelevoError), this object can't be used any more. */
   async connect(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
     try {
-      checkTimeout(timeoutMs);
       await this.#waitForConnection(timeoutMs, signal);
     } catch (error) {
       this.abort();
@@ -549,13 +550,12 @@ export class Calls {
   }
 
   #handleClosed(): void {
+    this.#closing.abort();
     this.#closed.abort();
     clearTimeout(this.#timer);
     // `#armTimer` sets a timer only for a time before `#timerAt`, so from now on it sets no timer.
     this.#timerAt = -Infinity;
     this.#transport.close?.();
-    for (const resolve of this.#closeListeners) resolve();
-    this.#closeListeners = [];
   }
 }
 
@@ -576,10 +576,4 @@ function notSentError(code: 'cancelled' | 'closed', requestId: RequestId | null)
   }
   const text = `${why}; whether the write happened earlier is not known: repeat it under its request id`;
   return new RelevoError(code, 'unknown', text, formatRequestId(requestId));
-}
-
-/** Throws a TypeError for a time that no timer can measure. */
-function checkTimeout(ms: number): void {
-  if (Number.isFinite(ms) && ms >= 0 && ms <= TIMER_MS_MAX) return;
-  throw new TypeError(`timeoutMs is ${String(ms)}; expected milliseconds, and at most 24 days`);
 }

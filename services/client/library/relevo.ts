@@ -39,7 +39,7 @@ import {
 } from './results.js';
 import { readStamps } from './revisions.js';
 import { chooseIdentity } from './tls.js';
-import { CONNECT_SIGNATURES, KEYS_SIGNATURES } from './signatures.js';
+import { CLOSE_SIGNATURES, CONNECT_SIGNATURES, KEYS_SIGNATURES } from './signatures.js';
 import { networkTransport, type Transport } from './transport.js';
 import type {
   CallOptions,
@@ -86,6 +86,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   static {
     checkArguments(this, CONNECT_SIGNATURES);
     checkArguments(this.prototype, KEYS_SIGNATURES);
+    checkArguments(this.prototype, CLOSE_SIGNATURES);
   }
 
   readonly lease: Leases;
@@ -320,7 +321,8 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
    * which may still make calls, and for the calls and updates that have begun. Only then does it release the locks and leaderships,
    * and close the connection. Keep-alives continue until then, and leases from `lease.grant` stay.
    *
-   * Closing takes at most `timeoutMs` (default 5,000). A lock that is not released by then expires after its time to live.
+   * Closing takes at most `timeoutMs` (default 5,000; `Infinity` for no limit). A lock that is not released by then
+   * expires after its time to live. If `close` is called several times, the latest deadline applies to all callers.
    */
   close(timeoutMs: number = CLOSE_TIMEOUT_MS): Promise<void> {
     const { functions, release } = endCandidacies(this.lease);

@@ -5,7 +5,6 @@
  */
 import { isUint8Array } from 'node:util/types';
 import { escapeControl, isPem } from '#core/text/safe-text.js';
-import { TIMER_MS_MAX } from '#runtime/timers/timers.js';
 import {
   is,
   isObject,
@@ -18,6 +17,14 @@ import {
   type Check,
   type Checks,
 } from './argument-checks.js';
+import {
+  CLOSE_TIMEOUT,
+  KEY_TTL,
+  LEASE_TIME_LEFT,
+  LEASE_TTL,
+  LOCK_TTL,
+  TIMEOUT,
+} from './durations.js';
 import type * as Api from './types.js';
 
 const isText = (value: unknown): value is string => typeof value === 'string';
@@ -40,13 +47,6 @@ const VALUE = is('text, bytes or a finite number (putJson writes other values)',
 const FLAG = optional(is('true or false', (value) => typeof value === 'boolean'));
 const WHOLE_NUMBER = numeric('a whole number below 2^53', Number.isSafeInteger);
 const COUNT = optional(numeric('a whole number from 0 on', isCount));
-// Other stores read 0 as "for ever". Here it would delete the key at once.
-const KEY_TTL = numeric('a number of seconds above 0', (ttl) => Number.isFinite(ttl) && ttl > 0);
-const LOCK_TTL = numeric('a whole number of seconds from 1 on', (ttl) => isCount(ttl) && ttl > 0);
-// In other libraries, 0 means either no limit or no time at all.
-const TIMEOUT = optional(
-  numeric('milliseconds, more than 0 and at most 24 days', (ms) => ms > 0 && ms <= TIMER_MS_MAX),
-);
 const LEASE = is('a whole number of 64 bits (a bigint from 2^53 on)', (id) =>
   typeof id === 'bigint' ? id === BigInt.asIntN(64, id) : Number.isSafeInteger(id),
 );
@@ -170,6 +170,8 @@ export const CONNECT_SIGNATURES = {
   },
 };
 
+export const CLOSE_SIGNATURES = { close: { timeoutMs: CLOSE_TIMEOUT } };
+
 /** The methods that a client and a namespace each implement. */
 export const KEYS_SIGNATURES = {
   put: {
@@ -239,9 +241,10 @@ export const ELECTION_SIGNATURES = { campaign: { value: DATA, options: LOCK_OPTI
 
 export const LEASE_SIGNATURES = {
   grant: {
-    ttl: numeric('a whole number of seconds', isCount),
+    ttl: LEASE_TTL,
     options: options<Api.GrantOptions>({ ...WRITE_FIELDS, lease: optional(LEASE) }),
   },
+  keepAlive: { lease: ANY, leftMs: LEASE_TIME_LEFT },
   revoke: { lease: LEASE, options: options<Api.WriteOptions>(WRITE_FIELDS) },
 };
 

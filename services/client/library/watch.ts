@@ -59,7 +59,7 @@ export class Watch implements Watcher {
 
   async #run(calls: Calls, request: Uint8Array): Promise<void> {
     // A watch that begins after `close` must throw, or a loop that watches again would spin for ever.
-    const isClosing = (): boolean => calls.isClosing;
+    const isClosing = (): boolean => calls.closing.aborted;
     const wasOpenAtStart = !isClosing();
     const follow = (token?: string) => this.#follow(calls, request, token);
     try {

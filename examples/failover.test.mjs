@@ -5,7 +5,7 @@ import { startCluster } from 'relevo/testing';
 
 test('no write is lost or repeated when the leader dies', async () => {
   const cluster = await startCluster({ nodes: 3 });
-  const relevo = await Relevo.connect(cluster.endpoint);
+  const relevo = new Relevo(cluster.endpoint);
   try {
     await relevo.put('order', 'placed');
     const killed = await cluster.kill(); // the leader

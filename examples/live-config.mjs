@@ -1,7 +1,7 @@
 // Keeps a copy of all keys below config/, and prints it after each change. It outlives failovers, outages and restores.
 import { Relevo } from 'relevo';
 
-const relevo = await Relevo.connect(process.env.RELEVO_ENDPOINTS ?? '127.0.0.1:2379');
+const relevo = new Relevo(process.env.RELEVO_ENDPOINTS ?? '127.0.0.1:2379');
 const config = await relevo.mirror('config/');
 
 console.log(config);

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Relevo, RelevoError } from 'relevo';
 
-const relevo = await Relevo.connect(process.env.RELEVO_ENDPOINTS ?? '127.0.0.1:2379');
+const relevo = new Relevo(process.env.RELEVO_ENDPOINTS ?? '127.0.0.1:2379');
 // close() waits for the current step, and then frees the lock. After a crash, the next worker waits for the ttl.
 let closing = null;
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => (closing = relevo.close()));

@@ -13,7 +13,7 @@ const SESSION_SECONDS = 30 * 60;
 const WINDOW_SECONDS = 10;
 const SEARCHES_PER_WINDOW = 5;
 
-const relevo = await Relevo.connect(RELEVO_ENDPOINTS);
+const relevo = new Relevo(RELEVO_ENDPOINTS);
 const sessions = relevo.namespace('sessions/');
 const hits = relevo.namespace('hits/');
 

@@ -77,7 +77,7 @@ test('the calls of one turn leave together, in order, and before a later event',
     return { send, close: () => undefined };
   };
   const calls = new Calls(['anywhere'], { dial }, 5_000);
-  await calls.connect(5_000, undefined);
+  await calls.connect(undefined);
   const read = (number: number) =>
     calls.call(readOf(number), DEFAULT_CALL, () => 'answered').catch(() => 'ended');
   const answers = [read(1), read(2)];

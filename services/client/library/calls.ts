@@ -76,6 +76,8 @@ export interface CallSettings {
   readonly onMessage?: MessageReader;
   /** The identity for which the call is made. The default is the user of this client. */
   readonly caller?: Caller;
+  /** Whether the call has waited for the first login. `close` waits for such a call, and must not refuse it. */
+  readonly isEarly?: boolean;
 }
 
 /** A watch gets any number of messages, and then one result or failure. `position` resumes it after that message. */
@@ -100,6 +102,11 @@ export interface OpenWatch {
 export interface UserLogin {
   /** The auth token is undefined while authentication is not enabled. */
   readonly token: string | undefined;
+  /** Calls must wait for the first login (`first-login.ts`). It is null when that has succeeded. */
+  readonly first: {
+    /** Resolves with false if the timeout or the signal ends the wait. Rejects if the login fails. */
+    wait(timeoutMs: number, signal: CancelSignal | undefined): Promise<boolean>;
+  } | null;
   /**
    * Calls `send` with the token. If the login has expired, it logs in again and retries, at most `loginsMax` times. If
    * `send` gets a `requestId`, the write may have happened, and must be retried under this id.
@@ -130,6 +137,7 @@ const RELEASE_METHODS: readonly number[] = [
 export class Calls {
   readonly #endpoints: readonly string[];
   readonly #transport: Transport;
+  readonly #timeoutMs: number;
   readonly #session: ClientSession;
   readonly #waiters = new IdMap<Waiter>();
   readonly #watchListeners = new IdMap<WatchListener>();
@@ -148,6 +156,8 @@ export class Calls {
   #timerAt = Infinity;
   /** Without a login, requests are anonymous unless their settings name a caller. */
   login: UserLogin | null = null;
+  /** The pending calls that began before the first login. */
+  readonly #earlyCalls = new Set<Promise<unknown>>();
   readonly #closing = new AbortController();
   readonly #closed = new AbortController();
   /** Whether `close` has begun, and only `RELEASE_METHODS` may still be called. */
@@ -164,6 +174,7 @@ export class Calls {
   constructor(endpoints: readonly string[], transport: Transport, timeoutMs: number) {
     this.#endpoints = endpoints;
     this.#transport = transport;
+    this.#timeoutMs = timeoutMs;
     // Each waiting update and each lease that is kept alive listens.
     setMaxListeners(0, this.closed);
     const seed = Math.floor(Math.random() * 2 ** 32);
@@ -211,6 +222,41 @@ export class Calls {
     if (login === null || settings.caller !== undefined) {
       return this.#enqueueCall(request, settings, convert);
     }
+    if (login.first === null) return this.#callWithToken(login, request, settings, convert);
+    if (this.#isReleasing) return Promise.reject(notSentError('closed', settings.requestId));
+    const call: Promise<Result> = this.#waitForLogin(login.first, settings)
+      .then((timeoutMs) =>
+        this.#callWithToken(login, request, { ...settings, timeoutMs, isEarly: true }, convert),
+      )
+      .finally(() => this.#earlyCalls.delete(call));
+    this.#earlyCalls.add(call);
+    return call;
+  }
+
+  /** Resolves with the milliseconds that the call has left. */
+  async #waitForLogin(
+    first: NonNullable<UserLogin['first']>,
+    settings: CallSettings,
+  ): Promise<number> {
+    const { signal, requestId } = settings;
+    const timeoutMs = settings.timeoutMs > 0 ? settings.timeoutMs : this.#timeoutMs;
+    const endsAt = performance.now() + timeoutMs;
+    try {
+      if (await first.wait(timeoutMs, signal)) return Math.max(1, endsAt - performance.now());
+    } catch (error) {
+      throw error instanceof RelevoError ? withRequestId(error, requestId) : error;
+    }
+    if (signal?.aborted) throw notSentError('cancelled', requestId);
+    const text = `the client was not logged in before the timeout; nothing happened: try again. ${this.#session.connectionStatus}`;
+    throw withRequestId(new RelevoError('timeout', 'not-done', text), requestId);
+  }
+
+  #callWithToken<Result>(
+    login: UserLogin,
+    request: EncodedRequest,
+    settings: CallSettings,
+    convert: (done: Done) => Result,
+  ): Promise<Result> {
     return login.withToken((token, retryId) => {
       const overrides = { caller: { token }, requestId: retryId ?? settings.requestId };
       return this.#enqueueCall(request, Object.assign({}, settings, overrides), convert);
@@ -224,7 +270,7 @@ export class Calls {
   ): Promise<Result> {
     const { timeoutMs, minRevision, requestId, signal, onMessage, caller } = settings;
     if (signal?.aborted) return Promise.reject(notSentError('cancelled', requestId));
-    if (this.#isReleasing && !RELEASE_METHODS.includes(request.method)) {
+    if (this.#isReleasing && !settings.isEarly && !RELEASE_METHODS.includes(request.method)) {
       return Promise.reject(notSentError('closed', requestId));
     }
     const callId = (this.#lastCallId += 1);
@@ -371,6 +417,7 @@ export class Calls {
   async #drain(work: Promise<unknown> | null): Promise<void> {
     if (work !== null) await work;
     this.#isReleasing = true;
+    if (this.#earlyCalls.size > 0) await Promise.allSettled(this.#earlyCalls);
     const pending = new Set(this.#waiters.values().filter(({ inbox }) => inbox === null));
     if (pending.size === 0) return;
     await new Promise<void>((resolve) => {
@@ -390,17 +437,9 @@ export class Calls {
     this.#handle({ type: 'abort' });
   }
 
-  /** Resolves with the first connection. If it rejects (with a RelevoError), this object can't be used any more. */
-  async connect(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
-    try {
-      await this.#waitForConnection(timeoutMs, signal);
-    } catch (error) {
-      this.abort();
-      throw error;
-    }
-  }
-
-  #waitForConnection(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+  /** Resolves with the first connection, or rejects with a RelevoError. A call also connects by itself. */
+  connect(signal: AbortSignal | undefined): Promise<void> {
+    const timeoutMs = this.#timeoutMs;
     const addresses = this.#endpoints.join(', ');
     return new Promise<void>((resolve, reject) => {
       let lastReason = 'no answer yet';
@@ -565,15 +604,20 @@ function toWatchEvent(settlement: Settlement): WatchEvent {
   return { type: 'failure', error: new RelevoError(code, outcome, message) };
 }
 
-/** If the cancelled call retries a write, its outcome is unknown, because the earlier attempt may have been applied. */
 function notSentError(code: 'cancelled' | 'closed', requestId: RequestId | null): RelevoError {
   const [why, remedy] =
     code === 'closed'
       ? ['this client is closed', 'connect again']
       : ['the call was cancelled before it was sent', 'try again'];
-  if (requestId === null || requestId === ONCE) {
-    return new RelevoError(code, 'not-done', `${why}; nothing happened: ${remedy}`);
-  }
-  const text = `${why}; whether the write happened earlier is not known: repeat it under its request id`;
-  return new RelevoError(code, 'unknown', text, formatRequestId(requestId));
+  return withRequestId(
+    new RelevoError(code, 'not-done', `${why}; nothing happened: ${remedy}`),
+    requestId,
+  );
+}
+
+/** If an unsent call retries a write, its outcome is unknown, because the earlier attempt may have been applied. */
+function withRequestId(error: RelevoError, requestId: RequestId | null): RelevoError {
+  if (requestId === null || requestId === ONCE) return error;
+  const text = `${error.reason}; whether the write happened earlier is not known: repeat it under its request id`;
+  return new RelevoError(error.code, 'unknown', text, formatRequestId(requestId));
 }

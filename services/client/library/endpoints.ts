@@ -1,4 +1,4 @@
-/** Parses the endpoints for `Relevo.connect`. Like etcd's clients, it also accepts URLs. */
+/** Parses the endpoints of a client. Like etcd's clients, it also accepts URLs. */
 import { escapeControl, withoutSecrets } from '#core/text/safe-text.js';
 import { normalizeClientEndpoint } from '#runtime/text/addresses.js';
 

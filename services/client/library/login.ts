@@ -4,21 +4,27 @@
  */
 import { ANONYMOUS } from '#core/envelope/frames.js';
 import { callMethod } from './call-method.js';
-import { DEFAULT_CALL, type Calls, type CallSettings, type UserLogin } from './calls.js';
+import type { Calls, CallSettings, UserLogin } from './calls.js';
 import type { RequestId } from '../session/session-types.js';
 import { hasCode, RelevoError } from './error.js';
+import { FirstLogin } from './first-login.js';
 import { parseRequestId } from './results.js';
 import type { User } from './types.js';
 
 /** The login request is explicitly anonymous, so that `Calls` does not add the expired token. */
-const WITHOUT_LOGIN: CallSettings = { ...DEFAULT_CALL, caller: ANONYMOUS };
+const WITHOUT_LOGIN: Partial<CallSettings> = { caller: ANONYMOUS };
 
 const LOGIN_REQUIRED_CODES: ReadonlySet<string> = new Set(['not-authenticated', 'login-expired']);
 
 /** Resolves with a new token, or with undefined if authentication is not enabled. */
-async function logIn(calls: Calls, user: User): Promise<string | undefined> {
+async function logIn(
+  calls: Calls,
+  user: User,
+  signal: AbortSignal | undefined,
+): Promise<string | undefined> {
   try {
-    return (await callMethod(calls, 'Authenticate', user, {}, WITHOUT_LOGIN)).response.token;
+    return (await callMethod(calls, 'Authenticate', user, { signal }, WITHOUT_LOGIN)).response
+      .token;
   } catch (error) {
     if (hasCode(error, 'auth-disabled')) return undefined;
     throw error;
@@ -29,6 +35,7 @@ export class Login implements UserLogin {
   readonly #user: User;
   readonly #calls: Calls;
   token: string | undefined;
+  first: FirstLogin | null = new FirstLogin((signal) => this.renew(signal));
   #pendingRenewal: Promise<void> | null = null;
 
   constructor(user: User, calls: Calls) {
@@ -37,9 +44,12 @@ export class Login implements UserLogin {
   }
 
   /** Gets a new token. Concurrent callers share one request. Rejects with `login-failed` for wrong credentials. */
-  renew(): Promise<void> {
-    this.#pendingRenewal ??= logIn(this.#calls, this.#user)
-      .then((token) => void (this.token = token))
+  renew(signal?: AbortSignal): Promise<void> {
+    this.#pendingRenewal ??= logIn(this.#calls, this.#user, signal)
+      .then((token) => {
+        this.token = token;
+        this.first = null;
+      })
       .finally(() => (this.#pendingRenewal = null));
     return this.#pendingRenewal;
   }

@@ -39,10 +39,16 @@ import {
 } from './results.js';
 import { readStamps } from './revisions.js';
 import { chooseIdentity } from './tls.js';
-import { CLOSE_SIGNATURES, CONNECT_SIGNATURES, KEYS_SIGNATURES } from './signatures.js';
+import {
+  CLIENT_OPTIONS,
+  CLOSE_SIGNATURES,
+  CONNECT_SIGNATURES,
+  KEYS_SIGNATURES,
+} from './signatures.js';
 import { networkTransport, type Transport } from './transport.js';
 import type {
   CallOptions,
+  ClientOptions,
   Compare,
   ConnectOptions,
   Data,
@@ -96,9 +102,35 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   /** @internal */
   readonly updates: Updates;
   readonly #calls: Calls;
+  readonly #login: Login | null;
 
-  private constructor(calls: Calls, timeoutMs: number) {
+  /**
+   * Creates a client, which needs no server yet. It connects and logs in at its first call. If that fails, only the
+   * waiting calls fail, and the next call tries again. From its first call until `close`, it keeps the process alive.
+   *
+   * The endpoints are proxies or nodes: `host[:port]`, a URL, or only a port for this machine. Several endpoints are
+   * given as a list, or separated by commas. The first endpoint is tried first. When a connection breaks, the next
+   * endpoint is tried. Throws a `TypeError` for an invalid argument, a `TlsProblem` for an invalid TLS file, or a
+   * `RelevoError` with the code `plaintext` if an endpoint needs TLS.
+   */
+  constructor(endpoints: string | readonly string[], options?: ClientOptions);
+  /** @internal */
+  constructor(endpoints: readonly string[], options: ClientOptions, transport: Transport);
+  constructor(
+    endpoints: string | readonly string[],
+    options: ClientOptions = {},
+    givenTransport?: Transport,
+  ) {
     super();
+    const problem = CLIENT_OPTIONS(options);
+    if (problem !== null) throw new TypeError(`new Relevo(endpoints, options): options${problem}`);
+    const { addresses, transport } = givenTransport
+      ? { addresses: [endpoints].flat(), transport: givenTransport }
+      : prepareNetwork(endpoints, options);
+    const { timeoutMs = SESSION_DEFAULTS.timeoutMs, user } = options;
+    const calls = new Calls(addresses, transport, timeoutMs);
+    this.#login = user === undefined ? null : new Login(user, calls);
+    calls.login = this.#login;
     this.#calls = calls;
     this.lease = new LeaseCalls(calls);
     this.auth = new AuthCalls(calls);
@@ -107,25 +139,15 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   /**
-   * Connects to one of the endpoints, which are proxies or nodes: `host[:port]`, a URL, or only a port for this machine.
-   * Several endpoints are given as a list, or separated by commas. The first endpoint is tried first. When a connection
-   * breaks, the next endpoint is tried. Rejects with a `RelevoError`, with a `TypeError` for an invalid endpoint, or
-   * with a `TlsProblem` for an invalid TLS file.
+   * Like `new Relevo`, but connects and logs in at once, for a program that should fail early. If that fails, it
+   * rejects with a `RelevoError`, and leaves nothing open.
    */
   static async connect(
     endpoints: string | readonly string[],
     options: ConnectOptions = {},
   ): Promise<Relevo> {
-    const { addresses, scheme } = parseEndpoints(endpoints);
-    if (scheme === 'http' && options.tls !== undefined) {
-      throw new TypeError(
-        'the option tls cannot be used with an endpoint with http://; write https://',
-      );
-    }
-    const tlsOptions = scheme === 'https' ? { tls: options.tls ?? {} } : options;
-    const identity = chooseIdentity(addresses, tlsOptions);
-    const { name = 'relevo client', clusterId = '' } = options;
-    return Relevo.over(networkTransport(name, clusterId, identity), addresses, options);
+    const { signal, ...clientOptions } = options;
+    return new Relevo(endpoints, clientOptions).#connect(signal);
   }
 
   /**
@@ -140,22 +162,22 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
       readonly token?: string | undefined;
     } = {},
   ): Promise<Relevo> {
-    const timeoutMs = options.timeoutMs ?? SESSION_DEFAULTS.timeoutMs;
-    const calls = new Calls(endpoints, transport, timeoutMs);
-    await calls.connect(timeoutMs, options.signal);
-    const { token } = options;
-    if (token !== undefined) calls.login = { token, withToken: (send) => send(token, null) };
-    if (options.user !== undefined) {
-      const login = new Login(options.user, calls);
-      try {
-        await login.renew();
-      } catch (error) {
-        calls.abort();
-        throw error;
-      }
-      calls.login = login;
+    const { timeoutMs, user, token, signal } = options;
+    const relevo = new Relevo(endpoints, { timeoutMs, user }, transport);
+    if (token !== undefined)
+      relevo.#calls.login ??= { token, first: null, withToken: (send) => send(token, null) };
+    return relevo.#connect(signal);
+  }
+
+  async #connect(signal: AbortSignal | undefined): Promise<this> {
+    try {
+      await this.#calls.connect(signal);
+      await this.#login?.renew();
+      return this;
+    } catch (error) {
+      this.#calls.abort();
+      throw error;
     }
-    return new Relevo(calls, timeoutMs);
   }
 
   /** The proxy or node that this client is connected to, or null while there is no connection. */
@@ -163,7 +185,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     return this.#calls.peer;
   }
 
-  /** The current auth token, with which other programs can call as the same user. It is undefined without a login. */
+  /** The current auth token, with which other programs can call as the same user. It is undefined before a login. */
   get token(): string | undefined {
     return this.#calls.login?.token;
   }
@@ -337,6 +359,20 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+}
+
+/** Checks the endpoints and loads the TLS files, but opens no connection. */
+function prepareNetwork(endpoints: string | readonly string[], options: ClientOptions) {
+  const { addresses, scheme } = parseEndpoints(endpoints);
+  if (scheme === 'http' && options.tls !== undefined) {
+    throw new TypeError(
+      'the option tls cannot be used with an endpoint with http://; write https://',
+    );
+  }
+  const tlsOptions = scheme === 'https' ? { tls: options.tls ?? {} } : options;
+  const identity = chooseIdentity(addresses, tlsOptions);
+  const { name = 'relevo client', clusterId = '' } = options;
+  return { addresses, transport: networkTransport(name, clusterId, identity) };
 }
 
 /** `put` and `get` are not `async`, to save allocations, so they must turn exceptions into rejections. */

@@ -156,17 +156,21 @@ const TLS_FILES = object(
       : null,
 );
 
+const CLIENT_FIELDS = {
+  timeoutMs: TIMEOUT,
+  tls: optional(TLS_FILES),
+  plaintext: FLAG,
+  user: options<Api.User>({ name: TEXT, password: TEXT }),
+  name: ANY,
+  clusterId: optional(TEXT),
+};
+
+export const CLIENT_OPTIONS = options<Api.ClientOptions>(CLIENT_FIELDS);
+
 export const CONNECT_SIGNATURES = {
   connect: {
     endpoints: ANY,
-    options: options<Api.ConnectOptions>({
-      ...CALL_FIELDS,
-      tls: optional(TLS_FILES),
-      plaintext: FLAG,
-      user: options<Api.User>({ name: TEXT, password: TEXT }),
-      name: ANY,
-      clusterId: optional(TEXT),
-    }),
+    options: options<Api.ConnectOptions>({ ...CLIENT_FIELDS, signal: ANY }),
   },
 };
 

@@ -32,7 +32,7 @@ export type TlsFiles =
       readonly key?: string | null | undefined;
     };
 
-export interface ConnectOptions {
+export interface ClientOptions {
   /** The default timeout of a call, in milliseconds. Default 30,000. */
   readonly timeoutMs?: number | undefined;
   /** Identifies this client in the logs of the server. */
@@ -45,6 +45,9 @@ export interface ConnectOptions {
   readonly plaintext?: boolean | undefined;
   /** The user of all requests. Needed if the cluster has authentication enabled. */
   readonly user?: User | undefined;
+}
+
+export interface ConnectOptions extends ClientOptions {
   /** Cancels the wait for the first connection, which otherwise takes up to `timeoutMs`. */
   readonly signal?: AbortSignal | undefined;
 }

@@ -36,6 +36,8 @@ export class Watch implements Watcher {
   readonly #signal: AbortSignal | undefined;
   /** The current call, or null before the first call. Each new login starts a new call. */
   #call: OpenWatch | null = null;
+  /** Ends the wait for the client's first login. It is null if the watch did not wait. */
+  #loginWait: AbortController | null = null;
   /** The position of the last received message. The call after a new login resumes from here. */
   #position: Uint8Array | undefined;
   readonly #received: ReceivedMessage[] = [];
@@ -63,6 +65,7 @@ export class Watch implements Watcher {
     const wasOpenAtStart = !isClosing();
     const follow = (token?: string) => this.#follow(calls, request, token);
     try {
+      if (calls.login?.first) await this.#waitForLogin(calls);
       // The server ends a watch with a result only if its next change is compacted.
       const result = await (calls.login?.withToken(follow, /* loginsMax */ Infinity) ?? follow());
       this.oldestRevision = decodeResponse(WatchResponse, result).compactRevision;
@@ -71,6 +74,15 @@ export class Watch implements Watcher {
       if (wasOpenAtStart && isClosing() && hasCode(error, 'closed')) this.#stop();
       else this.#finish(error as Error);
     }
+  }
+
+  /** It also resolves if the watch is stopped. */
+  async #waitForLogin({ login, closing }: Calls): Promise<void> {
+    if (this.#outcome !== null) return;
+    this.#loginWait = new AbortController();
+    await login?.first?.wait(Infinity, AbortSignal.any([this.#loginWait.signal, closing]));
+    if (closing.aborted)
+      throw new RelevoError('closed', 'not-done', 'this client is closed; connect again');
   }
 
   /** Queues the messages of one call, and resolves with its result. It never settles if the watch is stopped. */
@@ -133,6 +145,7 @@ export class Watch implements Watcher {
   }
 
   readonly #stop = (): void => {
+    this.#loginWait?.abort();
     this.#call?.cancel();
     this.#received.length = 0;
     this.#outcome = { error: null };

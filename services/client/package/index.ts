@@ -1,6 +1,6 @@
 /**
  * The public API of the npm package `relevo`, which `npm run package` builds. Programs start with
- * `await Relevo.connect('127.0.0.1:2379')`.
+ * `new Relevo('127.0.0.1:2379')`.
  */
 export * from '../library/relevo.js';
 export type { Auth } from '../library/auth.js';

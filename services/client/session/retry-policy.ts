@@ -46,6 +46,22 @@ export function shouldRetryWatch(
   return isWatch && outcome === Outcome.notDone && (begun || code !== 'overloaded');
 }
 
+/**
+ * Whether a caller goes on waiting after a failed attempt of the first login. All callers share an attempt, so its
+ * timeout is not theirs. A watch has no timeout (`timeoutMs` is Infinity), and outlives any outage.
+ */
+export function shouldRetryLogin(
+  { outcome, code }: { readonly outcome: FailureOutcome; readonly code: string },
+  timeoutMs: number,
+): boolean {
+  if (code === 'timeout' || code === 'cancelled') return true;
+  return (
+    timeoutMs === Infinity &&
+    outcome !== 'refused' &&
+    !['closed', 'overloaded', 'malformed'].includes(code)
+  );
+}
+
 /** Whether another endpoint may succeed where the current endpoint has answered with `code`. */
 export function shouldFailOver(code: string): boolean {
   return code === 'stopping' || code === 'no-leader' || code === 'not-leader';

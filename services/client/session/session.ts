@@ -167,6 +167,11 @@ export class ClientSession {
     this.#deliverSettlements();
   }
 
+  /** The state of the connection, as a sentence for an error message. */
+  get connectionStatus(): string {
+    return this.#dialer.status;
+  }
+
   /** Returns when the next `tick` is due at the latest, or Infinity if none is needed before the next event. */
   deadline(): number {
     if (this.#state === 'closed') return Infinity;

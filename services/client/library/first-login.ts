@@ -1,0 +1,65 @@
+/**
+ * Holds the calls of a new client until it has logged in. Without a token, they could run as the user of the client's
+ * certificate. They share one request, but each has its own timeout and signal.
+ */
+import { sleepUnlessAborted } from '#runtime/timers/timers.js';
+import { shouldRetryLogin } from '../session/retry-policy.js';
+import type { CancelSignal } from './calls.js';
+import { asNotDone, RelevoError } from './error.js';
+
+const RETRY_MS = 200;
+
+interface Waiter {
+  readonly timeoutMs: number;
+  readonly settle: (result: boolean | Error) => void;
+}
+
+export class FirstLogin {
+  readonly #logIn: (signal: AbortSignal) => Promise<void>;
+  readonly #waiters = new Set<Waiter>();
+  /** The last waiter cancels the attempt, so that `close` need not wait for it. It is null if nothing runs. */
+  #attempt: AbortController | null = null;
+
+  constructor(logIn: (signal: AbortSignal) => Promise<void>) {
+    this.#logIn = logIn;
+  }
+
+  /** Resolves with true after the login, or with false if the timeout or the signal ends the wait. */
+  wait(timeoutMs: number, signal: CancelSignal | undefined): Promise<boolean> {
+    if (signal?.aborted) return Promise.resolve(false);
+    return new Promise((resolve, reject) => {
+      const settle = (result: boolean | Error): void => {
+        clearTimeout(timer);
+        signal?.removeEventListener('abort', giveUp);
+        this.#waiters.delete(waiter);
+        if (this.#waiters.size === 0) this.#attempt?.abort();
+        if (typeof result === 'boolean') resolve(result);
+        else reject(result);
+      };
+      const giveUp = (): void => settle(false);
+      signal?.addEventListener('abort', giveUp);
+      const timer = timeoutMs === Infinity ? undefined : setTimeout(giveUp, timeoutMs);
+      const waiter = { timeoutMs, settle };
+      this.#waiters.add(waiter);
+      if (this.#attempt === null) void this.#run();
+    });
+  }
+
+  async #run(): Promise<void> {
+    while (this.#waiters.size > 0) {
+      this.#attempt = new AbortController();
+      const { signal } = this.#attempt;
+      try {
+        await this.#logIn(signal);
+        for (const { settle } of this.#waiters) settle(true);
+      } catch (error) {
+        for (const { timeoutMs, settle } of this.#waiters) {
+          if (error instanceof RelevoError && shouldRetryLogin(error, timeoutMs)) continue;
+          settle(asNotDone(error, 'the client could not log in') as Error);
+        }
+        await sleepUnlessAborted(RETRY_MS, signal);
+      }
+    }
+    this.#attempt = null;
+  }
+}

@@ -6,3 +6,5 @@ const config = await relevo.mirror('config/');
 
 console.log(config);
 config.on('change', () => console.log(config));
+config.on('stale', () => console.error('the copy may be out of date'));
+config.on('fresh', () => console.error('the copy is up to date again'));

@@ -158,11 +158,11 @@ export abstract class Keyspace {
 
   /**
    * Keeps a live copy of the keys below `prefix` in memory, and resolves when that copy is complete. `timeoutMs` applies to this first
-   * read, whose errors reject the call. `signal` also stops the copy later.
+   * read, whose errors reject the call. `signal` also stops the copy later. `prefix` is empty, or ends with a slash.
    */
   async mirror(this: Keys & Keyspace, prefix: Data, options: CallOptions = {}): Promise<Mirror> {
     const keys = prefix.length === 0 ? this : this.namespace(prefix);
-    return Mirror.open(keys, this.updates.clientClosed, options);
+    return Mirror.open(keys, this.updates.clientClosing, options);
   }
 
   /**

@@ -1,12 +1,17 @@
 /** Implements `client.mirror`: it opens a watch, reads the keys, applies the later changes, and starts over if that watch can't continue. */
 import { EventEmitter } from 'node:events';
+import { performance } from 'node:perf_hooks';
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
-import { hasCode, RelevoError } from './error.js';
+import { Freshness } from '../session/freshness.js';
+import { RelevoError } from './error.js';
 import { toDeleteChange, toPutChange } from './results.js';
 import type { CallOptions, Change, Data, Keys, Pair, RangeResult } from './types.js';
 
 /** The pause before the keys are read again is random, because a restore ends the watches of all programs at once. */
 const REREAD_PAUSE_MS_MAX = 500;
+
+/** A probe may read any key below the prefix. The key need not exist. */
+const PROBE_KEY = 'probe';
 
 /** As text, different binary keys could be equal. */
 const idOf = (key: Data): string => Buffer.from(key).toString('latin1');
@@ -17,26 +22,46 @@ const idOf = (key: Data): string => Buffer.from(key).toString('latin1');
  *
  * The event `change` comes when the copy has the changes. When it reads all keys again, these are only the differences. The event
  * `error` says that the copy has ended for good, as after lost rights. As always in Node, it ends the process if nobody listens.
+ *
+ * The event `stale` comes after 10 s without an answer from a working cluster. The event `fresh` follows when the copy
+ * has read all keys again.
  */
-export class Mirror extends EventEmitter<{ change: [changes: readonly Change[]]; error: [Error] }> {
+export class Mirror extends EventEmitter<{
+  change: [changes: readonly Change[]];
+  stale: [];
+  fresh: [];
+  error: [Error];
+}> {
   readonly #keys: Keys;
   readonly #pairs: Map<string, Pair>;
   #revision: number;
   readonly #stopped = new AbortController();
+  /** It is aborted when the copy ends for good, for any reason. */
+  readonly #ended: AbortSignal;
+  /** Ends the current watch and its reads. */
+  #attempt = new AbortController();
+  readonly #freshness = new Freshness(performance.now());
+  #timer: NodeJS.Timeout | undefined;
 
   /** @internal */
-  static async open(keys: Keys, clientClosed: AbortSignal, options: CallOptions): Promise<Mirror> {
-    const mirror = new Mirror(keys, await keys.range({ all: true }, options));
-    const own = mirror.#stopped.signal;
-    void mirror.#run(options.signal ? AbortSignal.any([own, options.signal]) : own, clientClosed);
+  static async open(keys: Keys, clientClosing: AbortSignal, options: CallOptions): Promise<Mirror> {
+    const signals = options.signal ? [clientClosing, options.signal] : [clientClosing];
+    const mirror = new Mirror(keys, await keys.range({ all: true }, options), signals);
+    void mirror.#run();
     return mirror;
   }
 
-  private constructor(keys: Keys, { pairs, revision }: RangeResult) {
+  private constructor(keys: Keys, { pairs, revision }: RangeResult, signals: AbortSignal[]) {
     super();
     this.#keys = keys;
     this.#pairs = new Map(pairs.map((pair) => [idOf(pair.key), pair]));
     this.#revision = revision;
+    this.#ended = AbortSignal.any([this.#stopped.signal, ...signals]);
+  }
+
+  /** Whether the copy may be out of date: from the event `stale` until `fresh`, and after the copy has ended. */
+  get isStale(): boolean {
+    return this.#freshness.isStale || this.#ended.aborted;
   }
 
   /** The revision of the store that the copy shows. */
@@ -49,9 +74,9 @@ export class Mirror extends EventEmitter<{ change: [changes: readonly Change[]];
     return this.#pairs.get(idOf(key))?.text;
   }
 
-  /** Like `get`, for JSON. Throws a `SyntaxError` if the value is not valid JSON. */
-  getJson(key: Data): unknown {
-    return this.#pairs.get(idOf(key))?.json();
+  /** Like `get`, for JSON. Throws a `SyntaxError` if the value is not valid JSON. Nothing checks the type `Type`. */
+  getJson<Type = unknown>(key: Data): Type | undefined {
+    return this.#pairs.get(idOf(key))?.json() as Type | undefined;
   }
 
   /** Returns all pairs, with their bytes and revisions, in the order of their keys. */
@@ -74,20 +99,58 @@ export class Mirror extends EventEmitter<{ change: [changes: readonly Change[]];
     this.#stopped.abort();
   }
 
-  async #run(signal: AbortSignal, clientClosed: AbortSignal): Promise<void> {
-    for (;;) {
+  async #run(): Promise<void> {
+    this.#ended.addEventListener('abort', () => this.#attempt.abort(), { once: true });
+    this.#armTimer();
+    while (!this.#ended.aborted) {
+      this.#attempt = new AbortController();
+      const { signal } = this.#attempt;
       try {
         await this.#follow(signal);
-        return;
       } catch (error) {
-        if (signal.aborted || hasCode(error, 'closed')) return;
-        if (!isTransient(error)) {
+        if (!signal.aborted && !isTransient(error)) {
+          this.stop();
           queueMicrotask(() => this.emit('error', error as Error));
-          return;
         }
       }
-      await sleepUnlessAborted(Math.random() * REREAD_PAUSE_MS_MAX, signal, clientClosed);
+      this.#attempt.abort();
+      this.#freshness.onWatchEnded();
+      await sleepUnlessAborted(Math.random() * REREAD_PAUSE_MS_MAX, this.#ended);
     }
+    clearTimeout(this.#timer);
+  }
+
+  #armTimer(): void {
+    clearTimeout(this.#timer);
+    const waitMs = Math.max(0, Math.ceil(this.#freshness.deadline - performance.now()));
+    if (waitMs < Infinity) this.#timer = setTimeout(() => this.#tick(), waitMs);
+  }
+
+  #tick(): void {
+    const due = this.#freshness.tick(performance.now());
+    this.#armTimer();
+    if (due === 'probe') void this.#probe(this.#attempt.signal);
+    else if (due === 'stale') {
+      // A resumed watch does not say when it has caught up, so the copy starts over.
+      this.#attempt.abort();
+      this.emit('stale');
+    }
+  }
+
+  async #probe(signal: AbortSignal): Promise<void> {
+    const read = this.#keys.range({ key: PROBE_KEY }, { countOnly: true, signal });
+    const [{ status }] = await Promise.allSettled([read]);
+    if (signal.aborted) return;
+    if (status === 'fulfilled') this.#freshness.onRead(performance.now());
+    else this.#freshness.onProbeFailed(performance.now());
+    this.#armTimer();
+  }
+
+  async #readAll(signal: AbortSignal): Promise<void> {
+    this.#replace(await this.#keys.range({ all: true }, { signal }));
+    if (this.#freshness.isStale) queueMicrotask(() => this.emit('fresh'));
+    this.#freshness.onRead(performance.now());
+    this.#armTimer();
   }
 
   /**
@@ -98,7 +161,7 @@ export class Mirror extends EventEmitter<{ change: [changes: readonly Change[]];
     let hasRead = false;
     const parts: Change[][] = [];
     for await (const message of this.#keys.watch({ all: true }, { signal })) {
-      if (!hasRead) this.#replace(await this.#keys.range({ all: true }, { signal }));
+      if (!hasRead) await this.#readAll(signal);
       hasRead = true;
       parts.push(message.changes.filter(({ revision }) => revision > this.#revision));
       if (message.isPartial) continue;

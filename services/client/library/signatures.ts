@@ -216,6 +216,16 @@ export const KEYS_SIGNATURES = {
   },
 };
 
+/** Without the slash, each name in a mirror would begin with one, and `get` would find nothing. */
+const FOLDER: Check = (value) =>
+  DATA(value) ??
+  (isEmpty(value) ||
+  Buffer.from(value as Api.Data)
+    .toString()
+    .endsWith('/')
+    ? null
+    : " has to end with a slash, as in 'staging/'; for another separator, use namespace('staging:').mirror('')");
+
 export const KEYSPACE_SIGNATURES = {
   cas: {
     key: DATA,
@@ -236,7 +246,7 @@ export const KEYSPACE_SIGNATURES = {
     options: options<Api.GuardedOptions>({ ...WRITE_FIELDS, lock: LOCK }),
   },
   timeToLive: { key: DATA, options: options<Api.CallOptions>(CALL_FIELDS) },
-  mirror: { prefix: DATA, options: options<Api.CallOptions>(CALL_FIELDS) },
+  mirror: { prefix: FOLDER, options: options<Api.CallOptions>(CALL_FIELDS) },
   lock: { name: ANY, workOrOptions: WORK_OR_OPTIONS, options: LOCK_OPTIONS },
   tryLock: { name: ANY, workOrOptions: WORK_OR_OPTIONS, options: LOCK_OPTIONS },
 };

@@ -62,8 +62,8 @@ export class Updates {
     this.#defaultTimeoutMs = defaultTimeoutMs;
   }
 
-  get clientClosed(): AbortSignal {
-    return this.#calls.closed;
+  get clientClosing(): AbortSignal {
+    return this.#calls.closing;
   }
 
   /** These promises resolve when the updates that have begun so far have ended. */

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { inspect } from 'node:util';
 import { jest } from '@jest/globals';
 import { MemoryNode } from '../cli/testing/memory-node.js';
+import { withSteppedClock } from '../cli/testing/stepped-clock.js';
 import { Relevo, RelevoError, type Changes, type Watcher } from '../index.js';
 import { toDeleteChange } from './results.js';
 
@@ -96,3 +97,31 @@ test.each(['stop', 'abort', 'close'])(
     expect([mirror.get('apple'), onError.mock.calls]).toEqual(['1', []]);
   },
 );
+
+test('refuses a prefix without its slash', async () => {
+  await expect(relevo.mirror('app')).rejects.toThrow('prefix has to end with a slash');
+});
+
+test('is stale while reads fail, and has caught up when it is fresh again', () =>
+  withSteppedClock(async () => {
+    const mirror = await relevo.mirror('app/');
+    const events: unknown[] = [];
+    for (const name of ['stale', 'fresh'] as const)
+      mirror.on(name, () => events.push([name, mirror.isStale, mirror.getJson<number>('a')]));
+    await new Promise((resolve) => setTimeout(resolve, 11_000));
+    expect(events).toEqual([]);
+
+    const reads = jest
+      .spyOn(relevo, 'range')
+      .mockRejectedValue(new RelevoError('no-leader', 'not-done', ''));
+    await once(mirror, 'stale');
+    await relevo.put('app/a', 2);
+    reads.mockRestore();
+    await once(mirror, 'fresh');
+    expect(events).toEqual([
+      ['stale', true, 1],
+      ['fresh', false, 2],
+    ]);
+    mirror.stop();
+    expect(mirror.isStale).toBe(true);
+  }));

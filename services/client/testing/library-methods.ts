@@ -20,6 +20,7 @@ import { LeaseCalls } from '../library/leases.js';
 /** One sample value for each type of argument. */
 const SAMPLES: readonly unknown[] = [
   'read',
+  'a/',
   1,
   { prefix: 'a' },
   [{ revision: 1 }],

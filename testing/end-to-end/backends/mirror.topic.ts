@@ -89,3 +89,16 @@ describe('a mirror whose user loses the right to read', () => {
     expect(mirror.get('a')).toBe('allowed');
   });
 });
+
+describe('a mirror whose proxy has lost its nodes', () => {
+  test('is stale until they are back', async () => {
+    const { cluster, connect } = await ownCluster({ nodes: 1 });
+    const relevo = await connect();
+    const mirror = await relevo.mirror('mirrored/');
+    const leader = await leaderOf(cluster);
+    await Promise.all([once(mirror, 'stale'), cluster.kill(leader)]);
+    expect(mirror.isStale).toBe(true);
+    await Promise.all([once(mirror, 'fresh'), cluster.restart(leader)]);
+    await expectEqualToStore(mirror, relevo);
+  });
+});

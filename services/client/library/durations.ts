@@ -30,7 +30,7 @@ export const LEASE_TTL = numeric(
 /** The time that a lease has left is negative after a slow grant. */
 export const LEASE_TIME_LEFT = optional(numeric('milliseconds', (ms) => !Number.isNaN(ms)));
 
-/** Throws a `TypeError` for an invalid option `timeoutMs`. This covers the methods that `signatures.ts` does not list. */
+/** Throws a `TypeError` for an invalid `timeoutMs`. This covers the methods that `signatures.ts` does not list. */
 export function checkTimeout(timeoutMs: number | undefined): void {
   const problem = TIMEOUT(timeoutMs);
   if (problem !== null) throw new TypeError(`timeoutMs${problem}`);

@@ -104,6 +104,15 @@ test('each call waits for the cluster with its own timeout and signal', () =>
     expect(await results).toEqual(['cancelled not-done', 'timeout unknown', 'ok', 'ok']);
   }));
 
+test('the login goes on after a call with a short timeout has given up', () =>
+  simulated(async () => {
+    node.down = true;
+    expect(await resultOf(relevo.get('a', { timeoutMs: 10 }))).toBe('timeout not-done');
+    node.down = false;
+    await pause(1_000);
+    expect(logins).toBe(1);
+  }));
+
 test('the login counts towards the timeout of a call', () =>
   simulated(async () => {
     node.down = node.mute = true;

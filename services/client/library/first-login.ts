@@ -17,11 +17,14 @@ interface Waiter {
 export class FirstLogin {
   readonly #logIn: (signal: AbortSignal) => Promise<void>;
   readonly #waiters = new Set<Waiter>();
-  /** The last waiter cancels the attempt, so that `close` need not wait for it. It is null if nothing runs. */
+  readonly #closing: AbortSignal;
+  /** Cancels the current attempt. It is null if nothing runs. */
   #attempt: AbortController | null = null;
 
-  constructor(logIn: (signal: AbortSignal) => Promise<void>) {
+  constructor(logIn: (signal: AbortSignal) => Promise<void>, closing: AbortSignal) {
     this.#logIn = logIn;
+    this.#closing = closing;
+    closing.addEventListener('abort', () => this.#cancelIfUseless());
   }
 
   /** Resolves with true after the login, or with false if the timeout or the signal ends the wait. */
@@ -32,7 +35,7 @@ export class FirstLogin {
         clearTimeout(timer);
         signal?.removeEventListener('abort', giveUp);
         this.#waiters.delete(waiter);
-        if (this.#waiters.size === 0) this.#attempt?.abort();
+        this.#cancelIfUseless();
         if (typeof result === 'boolean') resolve(result);
         else reject(result);
       };
@@ -43,6 +46,11 @@ export class FirstLogin {
       this.#waiters.add(waiter);
       if (this.#attempt === null) void this.#run();
     });
+  }
+
+  /** In an open client, an attempt outlives its waiters. Otherwise calls with short timeouts would never log in. */
+  #cancelIfUseless(): void {
+    if (this.#closing.aborted && this.#waiters.size === 0) this.#attempt?.abort();
   }
 
   async #run(): Promise<void> {

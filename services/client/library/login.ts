@@ -35,12 +35,13 @@ export class Login implements UserLogin {
   readonly #user: User;
   readonly #calls: Calls;
   token: string | undefined;
-  first: FirstLogin | null = new FirstLogin((signal) => this.renew(signal));
+  first: FirstLogin | null;
   #pendingRenewal: Promise<void> | null = null;
 
   constructor(user: User, calls: Calls) {
     this.#user = user;
     this.#calls = calls;
+    this.first = new FirstLogin((signal) => this.renew(signal), calls.closing);
   }
 
   /** Gets a new token. Concurrent callers share one request. Rejects with `login-failed` for wrong credentials. */

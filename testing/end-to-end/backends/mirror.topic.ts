@@ -98,7 +98,7 @@ describe('a mirror whose proxy has lost its nodes', () => {
     const leader = await leaderOf(cluster);
     await Promise.all([once(mirror, 'stale'), cluster.kill(leader)]);
     expect(mirror.isStale).toBe(true);
-    await Promise.all([once(mirror, 'fresh'), cluster.restart(leader)]);
+    await Promise.all([once(mirror, 'fresh'), cluster.start(leader)]);
     await expectEqualToStore(mirror, relevo);
   });
 });

@@ -75,8 +75,7 @@ export class Mirror extends EventEmitter<{
   }
 
   /** Like `get`, for JSON. Throws a `SyntaxError` if the value is not valid JSON. Nothing checks the type `Type`. */
-  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- It is a cast, as in the client's `getJson`.
-  getJson<Type = unknown>(key: Data): Type | undefined {
+  getJson<Type = unknown>(key: Data): NoInfer<Type> | undefined {
     return this.#pairs.get(idOf(key))?.json() as Type | undefined;
   }
 

@@ -302,5 +302,5 @@ function toPair({ key = '', value = '', lease = '0', ...numbers }: KeyValue): Pa
   };
 }
 
-/** Formats the id of a lease or a member as etcdctl prints it. */
+/** Formats the id of a lease or a member as etcd's tools do. The command `relevo` takes it in decimal. */
 export const hexId = (decimal: string): string => BigInt(decimal).toString(16);

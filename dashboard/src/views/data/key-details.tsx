@@ -4,7 +4,7 @@
  */
 import { useEffect, useState } from 'preact/hooks';
 import { formatShortKey, TITLE_KEY_BYTES, type Bytes } from '../../data/bytes.js';
-import { hexId, type Etcd } from '../../data/etcd.js';
+import type { Etcd } from '../../data/etcd.js';
 import { readHistory, type History, type Version } from '../../data/history.js';
 import { NO_LEASE, readLatest, singleKey, type KeyStore, type Pair } from '../../data/key-store.js';
 import { writeCount, live, showKey, writer } from '../../state/data.js';
@@ -151,7 +151,7 @@ function Metadata({ pair, etcd }: { pair: Pair; etcd: Etcd | undefined }) {
               ? t('expires {date}', {
                   date: new Date(deadlineOf(BigInt(pair.lease))).toLocaleString(),
                 })
-              : t('lease {id}', { id: hexId(pair.lease) })}
+              : t('lease {id}', { id: pair.lease })}
           </dt>
           <dd>
             <LeaseTime key={pair.lease} etcd={etcd} id={pair.lease} everyMs={1_000} />

@@ -29,6 +29,13 @@ export const EscapedText = ({ text }: { text: string }) => (
   <bdi class="mono">{formatShortKey(fromText(text))}</bdi>
 );
 
+/** Shows an id as the command `relevo` takes it, and also as etcdctl does if that differs. */
+const Id = ({ id }: { id: string }) => (
+  <span class="mono">
+    {id} {hexId(id) !== id && <small>(etcdctl: {hexId(id)})</small>}
+  </span>
+);
+
 interface ListProps<Item> {
   readonly title: string;
   readonly emptyText: string;
@@ -74,7 +81,7 @@ export function Leases({ etcd }: Props) {
     <List title={t('Leases')} emptyText={t('There are no leases.')} items={leases} getKey={String}>
       {(id) => (
         <>
-          <span class="mono">{hexId(id)}</span>
+          <Id id={id} />
           <LeaseTime etcd={etcd} id={id} everyMs={REFRESH_MS} />
           <button
             type="button"
@@ -134,9 +141,14 @@ export function Members({ etcd }: Props) {
         <>
           <b>{name === '' ? t('not started') : <EscapedText text={name} />}</b>
           <dl class="facts">
+            <div>
+              <dt>{t('id')}</dt>
+              <dd>
+                <Id id={ID} />
+              </dd>
+            </div>
             {(
               [
-                [t('id'), [hexId(ID)]],
                 [t('role'), [isLearner === true ? t('learner') : t('voter')]],
                 [t('for clients'), clientURLs],
                 [t('for peers'), peerURLs],
@@ -232,7 +244,7 @@ export function Alarms({ etcd }: Props) {
         <>
           <b class="ill">{alarm}</b>
           <span>{explanations[alarm]}</span>
-          <span class="note">{t('member {id}', { id: hexId(memberID) })}</span>
+          <span class="note">{t('member {id}', { id: memberID })}</span>
         </>
       )}
     </List>

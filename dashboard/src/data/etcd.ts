@@ -4,7 +4,6 @@
  */
 import { Refusal, splitStream, type ProxyApi } from '../sources/proxy-api.js';
 import { endOfPrefix, type Bytes } from './bytes.js';
-import type { RevisionSummary } from './changes.js';
 import {
   COUNT_ONLY,
   intersectRanges,
@@ -33,16 +32,26 @@ interface RangeResponse {
 
 interface WatchMessage {
   readonly result?: Fields<'compact_revision'> & {
+    readonly header?: Fields<'revision'>;
+    readonly created?: true;
     readonly canceled?: true;
     readonly events?: readonly { kv: KeyValue }[];
   };
 }
 
-interface WatchUpdate {
+export interface WatchUpdate {
   /** A deletion has version 0. */
   readonly events: readonly Pair[];
   /** The revision to which the watch skips because of a compaction, or 0. */
   readonly compacted: number;
+  /** The revision that the watch has reached, or 0 if this update does not tell. */
+  readonly reached: number;
+}
+
+/** A revision, and some keys that it has changed. Its user is told only to those who may read such a key. */
+export interface ChangedKeys {
+  readonly revision: number;
+  readonly keys: readonly Bytes[];
 }
 
 export interface Stamp {
@@ -160,17 +169,25 @@ export class Etcd implements KeyStore {
     revision: number,
     signal: AbortSignal,
   ): AsyncGenerator<WatchUpdate> {
-    const body = { create_request: { ...request, start_revision: revision } };
+    // The answer to the progress request follows the past events.
+    const body = [
+      { create_request: { ...request, start_revision: revision } },
+      { progress_request: {} },
+    ];
     const response = await this.#api.open('v3/watch', { body, signal });
     let compacted = 0;
     for await (const line of splitStream(response, '\n')) {
       const {
         events = [],
         compact_revision = 0,
+        header,
+        created,
         canceled,
       } = (JSON.parse(line) as WatchMessage).result ?? {};
       compacted = Number(compact_revision);
-      yield { events: events.map(({ kv }) => toPair({ version: '0', ...kv })), compacted };
+      const pairs = events.map(({ kv }) => toPair({ version: '0', ...kv }));
+      const progress = created || canceled ? 0 : Number(header?.revision ?? 0);
+      yield { events: pairs, compacted, reached: pairs.at(-1)?.modRevision ?? progress };
       if (canceled === true) break;
     }
     // etcd cancels a watch that starts at a compacted revision. Retry from the oldest revision that it still has.
@@ -178,8 +195,8 @@ export class Etcd implements KeyStore {
   }
 
   /** Reads the times and users of revisions. Only Relevo's own nodes have them. */
-  async stamps(summaries: readonly RevisionSummary[]): Promise<Stamp[]> {
-    const revisions = summaries.map(({ revision, keys }) => ({
+  async stamps(changes: readonly ChangedKeys[]): Promise<Stamp[]> {
+    const revisions = changes.map(({ revision, keys }) => ({
       revision,
       key: btoa(keys.find((key) => key.length <= STAMP_KEY_BYTES_MAX) ?? ''),
     }));

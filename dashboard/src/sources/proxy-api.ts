@@ -44,7 +44,7 @@ function parseError(body: string): { message?: string; code?: number } {
 }
 
 export interface Request {
-  /** With a body, the method is POST. */
+  /** With a body, the method is POST. An array is sent as a stream of messages, one in each line. */
   readonly body?: object;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal;
@@ -119,7 +119,8 @@ export class ProxyApi {
       }),
       ...(login && { authorization: login.token }),
     };
-    const post = body && { method: 'POST', body: JSON.stringify(body) };
+    const lines = [body].flat().map((message) => JSON.stringify(message));
+    const post = body && { method: 'POST', body: lines.join('\n') };
     const init = { headers, signal, cache: 'no-store', ...post } as const;
     const response = await fetch(`/api/${path}`, init).catch(explainFailure(request));
     if (response.ok) return response;

@@ -1,21 +1,16 @@
 /** The tab with the recent changes of a prefix. A watch replays them, and then adds the new ones. */
 import { useEffect, useState } from 'preact/hooks';
 import { formatShortKey, parseKey, type Bytes } from '../../data/bytes.js';
-import { ACTIONS, addEvents, undoCommand, type RevisionSummary } from '../../data/changes.js';
+import { ACTIONS, undoCommand, type RevisionSummary } from '../../data/changes.js';
 import type { Etcd, Stamp } from '../../data/etcd.js';
-import { Refusal } from '../../sources/proxy-api.js';
+import { followChanges, needsWiderWindow, REVISIONS_MAX, type Replay } from '../../data/replay.js';
 import { showKey } from '../../state/data.js';
-import { isOverEtcd } from '../../state/store.js';
-import { language, t } from '../../texts/translations.js';
+import { t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
 import { usePolled } from '../widgets/hooks.js';
-import { EscapedText } from './lists.js';
 import { LoginGate } from './login.js';
+import { readStamps, TimeAndUser } from './stamps.js';
 
-const ROWS_MAX = 100;
-/** A replay transfers the values too, so it covers only this many revisions until the user asks for more. */
-const FIRST_SPAN = 200;
-const SPAN_GROWTH = 10;
 const TYPING_MS = 250;
 const DRAW_MS = 250;
 const RETRY_MS = 3_000;
@@ -39,8 +34,7 @@ export function Changes({ etcd }: { etcd: Etcd }) {
 }
 
 function ChangeList({ etcd, prefix }: { etcd: Etcd; prefix: Bytes }) {
-  const [span, setSpan] = useState(FIRST_SPAN);
-  const { replay, error } = useReplay(etcd, prefix, span);
+  const { replay, error } = useReplay(etcd, prefix);
   // Polling draws a busy prefix only a few times a second. It asks for the time and user of each row once.
   const { value: rows = [] } = usePolled<readonly (RevisionSummary & Stamp)[]>(
     async (known = []) => {
@@ -48,10 +42,7 @@ function ChangeList({ etcd, prefix }: { etcd: Etcd; prefix: Bytes }) {
       const missing = newest.filter(
         ({ revision }) => !known.some((row) => row.revision === revision),
       );
-      const stamps =
-        isOverEtcd.value || missing.length === 0
-          ? known
-          : [...known, ...(await etcd.stamps(missing).catch(ignoreRefusal))];
+      const stamps = [...known, ...(await readStamps(missing))];
       return newest.map((each) => ({
         ...stamps.find(({ revision }) => revision === each.revision),
         ...each,
@@ -60,7 +51,7 @@ function ChangeList({ etcd, prefix }: { etcd: Etcd; prefix: Bytes }) {
     [replay],
     DRAW_MS,
   );
-  const { from = 1, compacted = 0 } = replay ?? {};
+  const compacted = replay?.compacted ?? 0;
   return (
     <LoginGate error={error}>
       <div class="scroll">
@@ -72,58 +63,37 @@ function ChangeList({ etcd, prefix }: { etcd: Etcd; prefix: Bytes }) {
           />
         ))}
       </div>
-      {rows.length === ROWS_MAX && (
-        <p class="note">{t('For older changes, use relevo history.')}</p>
-      )}
-      {rows.length < ROWS_MAX && replay !== null && (
-        <p class="summary">
-          {t('Changes from revision {revision} on: {count}.', {
-            revision: String(compacted || from),
-            count: rows.length,
-          })}{' '}
-          {compacted > 0 && t('Older changes are compacted.')}
-          {compacted === 0 && from > 1 && (
-            <button type="button" class="text" onClick={() => setSpan(span * SPAN_GROWTH)}>
-              {t('show older changes')}
-            </button>
-          )}
-        </p>
-      )}
+      {error === null && <p class="summary">{describeReach(replay)}</p>}
     </LoginGate>
   );
 }
 
-/** A user who may not see the cluster does not know that it is etcd, which refuses the request for times. */
-function ignoreRefusal(error: unknown): Stamp[] {
-  if (error instanceof Refusal) return [];
-  throw error;
+function describeReach(replay: Replay | null): string {
+  if (replay === null || needsWiderWindow(replay)) return t('searching …');
+  const { from, compacted, summaries } = replay;
+  if (summaries.length === REVISIONS_MAX) return t('For older changes, use relevo history.');
+  const found = t('Changes from revision {revision} on: {count}.', {
+    revision: String(compacted || from),
+    count: summaries.length,
+  });
+  return compacted === 0 ? found : `${found} ${t('Older changes are compacted.')}`;
 }
 
-/** The watch changes this object in place. */
-interface Replay {
-  readonly from: number;
-  /** The revision at which the watch began instead of `from`, because of a compaction, or 0. */
-  compacted: number;
-  readonly summaries: RevisionSummary[];
-}
-
-/** Follows the prefix from `span` revisions ago. If the watch ends, it starts again. */
-function useReplay(etcd: Etcd, prefix: Bytes, span: number) {
+/** Follows the prefix. If the watch ends, it starts again. */
+function useReplay(etcd: Etcd, prefix: Bytes) {
   const [replay, setReplay] = useState<Replay | null>(null);
   const [error, setError] = useState<Error | null>(null);
   useEffect(() => {
     const stop = new AbortController();
     const follow = async (): Promise<void> => {
-      const from = Math.max(1, (await etcd.count(prefix)).revision - span);
-      stop.signal.throwIfAborted();
-      const next: Replay = { from, compacted: 0, summaries: [] };
-      setReplay(next);
+      const { revision: newest } = await etcd.count(prefix);
       setError(null);
-      for await (const { events, compacted } of etcd.watchPrefix(prefix, from, stop.signal)) {
-        next.compacted = Math.max(next.compacted, compacted);
-        addEvents(next.summaries, events);
-        next.summaries.splice(0, next.summaries.length - ROWS_MAX);
-      }
+      await followChanges({
+        watch: (from, signal) => etcd.watchPrefix(prefix, from, signal),
+        newest,
+        onWindow: setReplay,
+        signal: stop.signal,
+      });
     };
     const start = (): void => {
       if (stop.signal.aborted) return;
@@ -135,22 +105,17 @@ function useReplay(etcd: Etcd, prefix: Bytes, span: number) {
     };
     setTimeout(start, TYPING_MS);
     return () => stop.abort();
-  }, [etcd, prefix, span]);
+  }, [etcd, prefix]);
   return { replay, error };
 }
 
 function Row({ row, command }: { row: RevisionSummary & Stamp; command: string | false }) {
-  const { revision, time, user, counts, keys } = row;
+  const { revision, counts, keys } = row;
   return (
     <div class="record">
       <div class="when">
         <b>{t('revision {revision}', { revision: String(revision) })}</b>
-        {time && (
-          <time class="note" dateTime={time.toISOString()}>
-            {time.toLocaleString(language.value)}
-          </time>
-        )}
-        {user !== undefined && <EscapedText text={user} />}
+        <TimeAndUser stamp={row} />
       </div>
       <div class="what">
         {ACTIONS.filter((action) => counts[action] > 0).map((action) => (

@@ -28,7 +28,7 @@ await withDashboard(async (relevo, open) => {
   await relevo.put(key, value.replace('true', 'false'));
   await relevo.put(key, value, { ttl: 90 });
   const watched = await open();
-  for (const name of ['Data', ...SERVICES.path]) await watched.press(name);
+  for (const name of ['Data', 'show values', ...SERVICES.path]) await watched.press(name);
   await watched.page.locator('.history li').nth(2).waitFor();
   for (const colorScheme of ['light', 'dark']) {
     await watched.page.emulateMedia({ colorScheme });

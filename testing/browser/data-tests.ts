@@ -1,45 +1,10 @@
 /** The data browser. The other client here uses etcd's JSON gateway, so the same tests run in front of etcd. */
-import type { Locator } from 'playwright-core';
 import { IS_FULL_SIZE } from '../jest/size.js';
+import { openData, otherClient, shows, valueOf, type Other } from './data-page.js';
 import { fill, KUBERNETES } from './data-sets.js';
-import { fullSizeTest, live, ownSite, sharedSite, type Site } from './site.js';
+import { ownSite, sharedSite, type Site } from './site.js';
+import { readsOnlyVisibleValues, restoresAValue, showsALock, showsATable } from './team-tests.js';
 import type { WatchedPage } from './watched-page.js';
-
-/** Keys and values have one character for each byte. */
-function otherClient({ endpoints: [endpoint = ''] }: Site) {
-  const call = async <Response>(path: string, body: object): Promise<Response> => {
-    const response = await fetch(`http://${endpoint}/v3/${path}`, {
-      method: 'POST',
-      body: JSON.stringify(body),
-    });
-    expect([path, response.status]).toEqual([path, 200]);
-    return (await response.json()) as Response;
-  };
-  return {
-    call,
-    put: (key: string, value: string, lease = '0') =>
-      call('kv/put', { key: btoa(key), value: btoa(value), lease }),
-    get: async (key: string) => {
-      const { kvs = [] } = await call<{ kvs?: { value?: string; lease?: string }[] }>('kv/range', {
-        key: btoa(key),
-      });
-      return kvs.map(({ value = '', lease = '0' }) => ({ value: atob(value), lease }))[0];
-    },
-  };
-}
-
-type Other = ReturnType<typeof otherClient>;
-
-async function openData(site: Site): Promise<WatchedPage> {
-  const watched = await live(site);
-  await watched.page.getByRole('heading', { name: /live|etcd/ }).waitFor();
-  await watched.press('Data');
-  return watched;
-}
-
-const shows = (part: Locator, text: string | RegExp): Promise<void> =>
-  part.filter({ hasText: text }).first().waitFor();
-const valueOf = ({ page }: WatchedPage): Locator => page.getByRole('region', { name: 'value' });
 
 export async function browses(site: Site): Promise<void> {
   const other = otherClient(site);
@@ -50,6 +15,9 @@ export async function browses(site: Site): Promise<void> {
   await editsAndFollows(watched, other);
   await showsHostileBytes(watched, other);
   await deletesAFolder(watched, other);
+  await showsATable(watched, other);
+  await restoresAValue(watched, other);
+  await showsALock(watched, other);
   await listsChanges(watched, other);
   await watched.press('Members');
   await watched.page.locator('.record').nth(2).waitFor();
@@ -61,6 +29,9 @@ export async function browses(site: Site): Promise<void> {
 async function listsChanges(watched: WatchedPage, other: Other): Promise<void> {
   const rows = watched.page.locator('.changes .record');
   for (const key of ['undo/a', 'undo/b']) await other.put(key, '');
+  // These writes push the two changes out of the first window.
+  for (let round = 0; round < 7; round += 1)
+    await Promise.all(Array.from({ length: 30 }, () => other.put('counter', '')));
   await watched.press('Changes');
   await watched.page.getByLabel('prefix').fill('undo/');
   await watched.page.getByText(/Changes from revision \d+ on: 2\./).waitFor();
@@ -119,6 +90,7 @@ async function editsAndFollows(watched: WatchedPage, other: Other): Promise<void
   await watched.press(/^revision \d+ created/);
   await shows(valueOf(watched), 'red');
   await watched.press('Leases');
+  await shows(page.locator('.record'), lease);
   await watched.press('its keys');
   await watched.press('colour');
   await watched.press('delete');
@@ -132,6 +104,8 @@ async function editsAndFollows(watched: WatchedPage, other: Other): Promise<void
     'changed',
     'created',
   ]);
+  // Only the first version had no lease.
+  expect(await page.getByRole('button', { name: 'restore' }).count()).toBe(1);
 }
 
 async function showsHostileBytes(watched: WatchedPage, other: Other): Promise<void> {
@@ -170,6 +144,7 @@ async function deletesAFolder(watched: WatchedPage, other: Other): Promise<void>
 export async function keepsToRights(site: Site): Promise<void> {
   const other = otherClient(site);
   for (const key of ['app/a', 'app/b', 'docs/a', 'secret/a']) await other.put(key, '1');
+  await other.put('docs/a', '2');
   const permit = (permType: string, folder: string) =>
     [
       'role/grant',
@@ -200,6 +175,12 @@ export async function keepsToRights(site: Site): Promise<void> {
   await page.getByText('3 keys', { exact: true }).waitFor();
   await watched.press(/^docs\//);
   expect(await page.locator('main').innerText()).not.toMatch(/secret/);
+  await watched.press('a');
+  await watched.press('restore');
+  await shows(page.locator('.history'), 'The roles of the user ada do not allow this');
+  await watched.press(/^app\//);
+  await watched.press('b');
+  await shows(page.locator('.history li'), /created.*current/);
   await watched.press('delete all keys in docs/');
   await watched.press('delete 1 key');
   await page.getByText('The roles of the user ada do not allow this').waitFor();
@@ -209,12 +190,21 @@ export async function keepsToRights(site: Site): Promise<void> {
   await page.getByText('2 keys deleted').waitFor();
   await watched.press('Changes');
   await page.getByText('The roles of the user ada do not allow this').waitFor();
+  await page.getByText('Enter a prefix that you may read').waitFor();
   await page.getByLabel('prefix').fill('app/');
   const isOverEtcd = await page.getByRole('heading', { name: /etcd/ }).isVisible();
   await shows(
     page.locator('.changes .record'),
     isOverEtcd ? '2 keys deleted' : /ada.*2 keys deleted/,
   );
+  await watched.press('app/a');
+  await watched.press('restore');
+  await shows(valueOf(watched), '1');
+  await page.locator('.history li').nth(2).waitFor();
+  expect(await page.locator('.history .user').allInnerTexts()).toEqual(
+    isOverEtcd ? [] : ['ada', 'ada'],
+  );
+  expect(await page.locator('.history time').count()).toBe(isOverEtcd ? 0 : 3);
   await Promise.all([page.waitForEvent('load'), watched.press('log out ada')]);
   await page.getByRole('heading', { name: /live|etcd/ }).waitFor();
   await watched.press('Data');
@@ -233,13 +223,13 @@ const MIB = 1_024 * 1_024;
 const MANY_KEYS = IS_FULL_SIZE ? 1_000_000 : 3_000;
 
 export function testDataBrowser(): void {
-  test('pages, search, edits that collide, history, and hostile bytes', async () => {
+  test('pages, search, edits that collide, history, locks, and hostile bytes', async () => {
     const site = await sharedSite();
     await (await site.connect()).delete({ all: true });
     await browses(site);
-  });
+  }, 300_000);
 
-  fullSizeTest('the rights of a user', async () => keepsToRights(await ownSite({ nodes: 1 })));
+  test('the rights of a user', async () => keepsToRights(await ownSite({ nodes: 1 })));
 
   test(`with ${MANY_KEYS} keys and values of 1 MiB, it reads and draws only what it shows`, async () => {
     const site = await (IS_FULL_SIZE ? ownSite({}) : sharedSite());
@@ -266,6 +256,7 @@ export function testDataBrowser(): void {
     const elements = await watched.page.locator('main *').count();
     expect(bytes).toBeLessThan(2.5 * MIB);
     expect(elements).toBeLessThan(500);
+    await readsOnlyVisibleValues(watched, relevo);
     await watched.end();
   }, 900_000);
 }

@@ -129,9 +129,15 @@ export class Etcd implements KeyStore {
     return all;
   }
 
-  async #range({ limit, revision, withValues, ...range }: Query): Promise<RangeResult> {
+  async #range(
+    { limit, revision, withValues, withLease, ...range }: Query,
+    order: Fields<'sort_target' | 'sort_order'> = {},
+  ): Promise<RangeResult> {
     const request = {
       ...rangeFields(range),
+      ...order,
+      // Relevo and etcd 3.7 leave out the leases together with the values, unless they sort by value.
+      ...(withLease && { sort_target: 'VALUE' }),
       limit,
       revision,
       count_only: limit === COUNT_ONLY,
@@ -230,6 +236,12 @@ export class Etcd implements KeyStore {
     return this.#range({ from: prefix, to: endOfPrefix(prefix), limit: COUNT_ONLY });
   }
 
+  /** Reads the keys with a prefix that were created first, without values. Rejects if the user may not read them all. */
+  oldest(prefix: Bytes, limit: number): Promise<RangeResult> {
+    const order = { sort_target: 'CREATE', sort_order: 'ASCEND' };
+    return this.#range({ from: prefix, to: endOfPrefix(prefix), limit }, order);
+  }
+
   /** Resolves with false if a key with the prefix was written after `revision`. */
   deletePrefix(prefix: Bytes, revision: number): Promise<boolean> {
     const range = { from: prefix, to: endOfPrefix(prefix) };
@@ -299,7 +311,7 @@ export class Etcd implements KeyStore {
   }
 }
 
-const isDenied = (error: unknown): boolean =>
+export const isDenied = (error: unknown): boolean =>
   error instanceof Refusal && error.code === PERMISSION_DENIED;
 
 /** In etcd's API, `\0` means "no bound". A single key has no end, because etcd checks its permission differently. */

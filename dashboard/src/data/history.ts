@@ -32,7 +32,12 @@ export async function readHistory(
 ): Promise<History> {
   const versions: Version[] = [];
   for (let readRevision = revision; readRevision > 0;) {
-    const found = await store.range({ ...singleKey(key), limit: 1, revision: readRevision });
+    const found = await store.range({
+      ...singleKey(key),
+      limit: 1,
+      revision: readRevision,
+      withLease: true,
+    });
     if (found === null) return { versions, end: 'compacted' };
     const [pair = null] = found.pairs;
     const seenAt = readRevision;

@@ -19,6 +19,8 @@ export interface Query extends KeyRange {
   /** The revision to read. The default is the newest. */
   readonly revision?: number;
   readonly withValues?: true;
+  /** Reads the lease without the value. Use it only for a single key. */
+  readonly withLease?: true;
 }
 
 export interface Pair {
@@ -28,7 +30,7 @@ export interface Pair {
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
-  /** The id of the key's lease in decimal, or `NO_LEASE`. */
+  /** The id of the key's lease in decimal, or `NO_LEASE`. It is reliable only with `withValues` or `withLease`. */
   readonly lease: string;
 }
 
@@ -63,6 +65,23 @@ export async function readLatest(
   const result = await store.range(query);
   if (result === null) throw new Error('the newest revision is compacted');
   return result;
+}
+
+/** Adds the current lease to a pair from a list of keys. */
+export async function addLease(store: KeyStore, pair: Pair): Promise<Pair> {
+  const { pairs } = await readLatest(store, { ...singleKey(pair.key), limit: 1, withLease: true });
+  return { ...pair, lease: pairs[0]?.lease ?? NO_LEASE };
+}
+
+/** Reads a value at `revision`, by default the newest. Returns null if the key is missing there, or is compacted. */
+export async function readValue(
+  store: KeyStore,
+  key: Bytes,
+  revision?: number,
+): Promise<Bytes | null> {
+  const query = { ...singleKey(key), limit: 1, withValues: true } as const;
+  const found = await store.range(revision === undefined ? query : { ...query, revision });
+  return found?.pairs[0]?.value ?? null;
 }
 
 /** Returns the parts of `range` that lie in one of `allowed`, in order and without overlap. */

@@ -11,7 +11,7 @@ afterEach(() => void jest.useRealTimers());
 /** Follows a prefix that has changed at `revisions`. Returns the start of each watch, and the last window's changes. */
 async function follow(
   revisions: readonly number[],
-  { compacted = 0, reportsProgress = true, forMs = 0 } = {},
+  { compacted = 0, reportsProgress = true, delayMs = 0, forMs = 0 } = {},
 ) {
   const starts: number[] = [];
   const windows: Replay[] = [];
@@ -19,6 +19,7 @@ async function follow(
     const aborted = new Promise((resolve) => signal.addEventListener('abort', resolve));
     starts.push(from);
     yield { events: [], compacted: from < compacted ? compacted : 0, reached: 0 };
+    if (delayMs > 0) await new Promise((resolve) => setTimeout(resolve, delayMs));
     for (const modRevision of revisions.filter((each) => each >= from))
       yield { events: [{ ...PAIR, modRevision }], compacted: 0, reached: modRevision };
     if (reportsProgress) yield { events: [], compacted: 0, reached: NEWEST };
@@ -26,7 +27,13 @@ async function follow(
     signal.throwIfAborted();
   }
   const { signal } = new AbortController();
-  void followChanges({ watch, newest: NEWEST, onWindow: (each) => windows.push(each), signal });
+  void followChanges({
+    watch,
+    newest: NEWEST,
+    reportsProgress,
+    onWindow: (each) => windows.push(each),
+    signal,
+  });
   await jest.advanceTimersByTimeAsync(forMs);
   return { starts, found: windows.at(-1)?.summaries.map(({ revision }) => revision) };
 }
@@ -47,4 +54,8 @@ test('the window stops widening at a compaction', async () => {
 test('without progress reports, a silence widens the window', async () => {
   expect((await follow([5], { reportsProgress: false, forMs: 700 })).starts).toEqual([9_800]);
   expect((await follow([5], { reportsProgress: false, forMs: 3_000 })).found).toEqual([5]);
+});
+
+test('a slow server that reports progress gives no empty result meanwhile', async () => {
+  expect((await follow([9_900], { delayMs: 2_000, forMs: 1_900 })).found).toBeUndefined();
 });

@@ -9,10 +9,10 @@ export const REVISIONS_MAX = 100;
 const FIRST_WINDOW = 200;
 const WINDOW_GROWTH = 4;
 /**
- * An old etcd reports no progress, so a silence of this length also ends a window. If that is too early, no change is
- * lost: each window includes the previous one, and the last watch stays open.
+ * A silence also ends a window, because an old etcd reports no progress, and other servers drop a late report. If that
+ * is too early, no change is lost: each window includes the previous one, and the last watch stays open.
  */
-const SILENCE_MS = 750;
+const SILENCE_MS = { withProgress: 10_000, withoutProgress: 750 };
 
 /** The watch changes this object in place. */
 export interface Replay {
@@ -27,6 +27,8 @@ interface ReplayOptions {
   readonly watch: (from: number, signal: AbortSignal) => AsyncIterable<WatchUpdate>;
   /** The revision of the store. */
   readonly newest: number;
+  /** Whether the server is known to report the end of the past changes. */
+  readonly reportsProgress: boolean;
   /** Gets each window when its past changes have arrived. */
   readonly onWindow: (replay: Replay) => void;
   readonly signal: AbortSignal;
@@ -43,7 +45,7 @@ export async function followChanges(options: ReplayOptions): Promise<void> {
 
 async function followWindow(
   size: number,
-  { watch, newest, onWindow, signal }: ReplayOptions,
+  { watch, newest, reportsProgress, onWindow, signal }: ReplayOptions,
 ): Promise<'too-narrow' | 'ended'> {
   const replay: Replay = { from: Math.max(1, newest - size), compacted: 0, summaries: [] };
   const widen = new AbortController();
@@ -51,6 +53,7 @@ async function followWindow(
     onWindow(replay);
     if (needsWiderWindow(replay)) widen.abort();
   };
+  const silenceMs = reportsProgress ? SILENCE_MS.withProgress : SILENCE_MS.withoutProgress;
   let silence: ReturnType<typeof setTimeout> | undefined;
   try {
     for await (const update of watch(replay.from, AbortSignal.any([signal, widen.signal]))) {
@@ -59,7 +62,7 @@ async function followWindow(
       replay.summaries.splice(0, replay.summaries.length - REVISIONS_MAX);
       clearTimeout(silence);
       if (update.reached >= newest) report();
-      else silence = setTimeout(report, SILENCE_MS);
+      else silence = setTimeout(report, silenceMs);
     }
   } catch (error) {
     if (!widen.signal.aborted) throw error;

@@ -2,7 +2,7 @@
  * Chooses whether the data browser shows a value as JSON, as text or as a hex dump, and divides it into lines. A value
  * may have megabytes of hostile content, so each step has a limit.
  */
-import { toText, type Bytes } from './bytes.js';
+import { escapeInvisible, toHex, toText, type Bytes } from './bytes.js';
 
 export type Format = 'json' | 'text' | 'hex';
 
@@ -11,6 +11,9 @@ const LINE_LENGTH_MAX = 2_000;
 /** Deeper levels are not indented further. Otherwise a value of a million brackets would grow quadratically. */
 const INDENT_DEPTH_MAX = 24;
 const JSON_LINES_MAX = 100_000;
+/** How much of a value a list shows: of a text, and of other bytes. */
+const SHORT_TEXT_LENGTH = 160;
+const SHORT_HEX_BYTES = 16;
 
 /** Returns the formats that can show the value, the best first. */
 export function detectFormats(value: Bytes): readonly [Format, ...Format[]] {
@@ -72,4 +75,14 @@ export function splitLines(text: string): readonly string[] {
   return text
     .split('\n')
     .flatMap((line) => (line.length <= LINE_LENGTH_MAX ? line : (line.match(chunkPattern) ?? [])));
+}
+
+/** Formats the beginning of a value as one line, with its invisible characters escaped. */
+export function formatShortValue(value: Bytes): string {
+  const text = toText(value);
+  if (text === null)
+    return toHex(value.slice(0, SHORT_HEX_BYTES)) + (value.length > SHORT_HEX_BYTES ? '…' : '');
+  // The cut must not leave half of a surrogate pair.
+  const head = text.slice(0, SHORT_TEXT_LENGTH).replace(/\p{Surrogate}$/u, '');
+  return escapeInvisible(head.replace(/\r?\n[\t ]*/g, '↵')) + (head === text ? '' : '…');
 }

@@ -23,6 +23,8 @@ const COLLAPSED: Expansion = { isOpen: new Map(), starts: new Map() };
 export const tab = signal<Tab>('keys');
 export const searchInput = signal('');
 export const expansion = signal(COLLAPSED);
+/** Values may be secrets, so the table of keys shows them only on request. */
+export const showsValues = signal(false);
 export const selectedKey = signal<Bytes | null>(null);
 /** The prefix of the key that the user is creating, or null while that form is closed. */
 export const newKeyPrefix = signal<Bytes | null>(null);
@@ -56,5 +58,6 @@ effect(() => {
   if (viewer.value.trim() === '') return;
   expansion.value = COLLAPSED;
   searchInput.value = '';
+  showsValues.value = false;
   showKey(null);
 });

@@ -2,7 +2,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { formatShortKey, parseKey, type Bytes } from '../../data/bytes.js';
 import { ACTIONS, undoCommand, type RevisionSummary } from '../../data/changes.js';
-import type { Etcd, Stamp } from '../../data/etcd.js';
+import { isDenied, type Etcd, type Stamp } from '../../data/etcd.js';
 import { followChanges, needsWiderWindow, REVISIONS_MAX, type Replay } from '../../data/replay.js';
 import { showKey } from '../../state/data.js';
 import { t } from '../../texts/translations.js';
@@ -54,6 +54,8 @@ function ChangeList({ etcd, prefix }: { etcd: Etcd; prefix: Bytes }) {
   const compacted = replay?.compacted ?? 0;
   return (
     <LoginGate error={error}>
+      {error === null && <p class="summary">{describeReach(replay)}</p>}
+      {isDenied(error) && <p class="summary">{t('Enter a prefix that you may read.')}</p>}
       <div class="scroll">
         {rows.map((row) => (
           <Row
@@ -63,7 +65,6 @@ function ChangeList({ etcd, prefix }: { etcd: Etcd; prefix: Bytes }) {
           />
         ))}
       </div>
-      {error === null && <p class="summary">{describeReach(replay)}</p>}
     </LoginGate>
   );
 }
@@ -87,10 +88,12 @@ function useReplay(etcd: Etcd, prefix: Bytes) {
     const stop = new AbortController();
     const follow = async (): Promise<void> => {
       const { revision: newest } = await etcd.count(prefix);
+      const isRelevo = (await readStamps([{ revision: newest, keys: [] }])).length > 0;
       setError(null);
       await followChanges({
         watch: (from, signal) => etcd.watchPrefix(prefix, from, signal),
         newest,
+        reportsProgress: isRelevo,
         onWindow: setReplay,
         signal: stop.signal,
       });

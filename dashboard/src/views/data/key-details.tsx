@@ -2,38 +2,35 @@
  * The right half of the data browser: the value, the lease and the history of the selected key. It polls the key, so
  * changes by other clients appear by themselves.
  */
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { formatShortKey, TITLE_KEY_BYTES, type Bytes } from '../../data/bytes.js';
 import type { Etcd } from '../../data/etcd.js';
-import { readHistory, type History, type Version } from '../../data/history.js';
-import { NO_LEASE, readLatest, singleKey, type KeyStore, type Pair } from '../../data/key-store.js';
+import type { Version } from '../../data/history.js';
+import {
+  NO_LEASE,
+  readLatest,
+  readValue,
+  singleKey,
+  type KeyStore,
+  type Pair,
+} from '../../data/key-store.js';
 import { writeCount, live, showKey, writer } from '../../state/data.js';
-import { t } from '../../texts/translations.js';
+import { language, t } from '../../texts/translations.js';
 import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
 import { Icon } from '../widgets/icon.js';
 import { DeleteKey } from './deletion.js';
 import { Editor } from './editor.js';
 import { deadlineOf, isDeadline } from '#core/api/reserved.js';
 import { LeaseTime } from './lists.js';
+import { isCandidate, LockQueue } from './locks.js';
 import { ErrorNotice } from './login.js';
 import { Value } from './value.js';
-
-const VERSIONS_PER_PAGE = 10;
-const FIRST_REVISION = 1;
+import { Versions, type KeyState } from './versions.js';
 
 interface Props {
   readonly store: KeyStore;
   /** The key. Preact reserves the prop name `key`. */
   readonly name: Bytes;
-}
-
-/** The key's state at `revision`: the store's revision when the key was last loaded. */
-interface KeyState {
-  readonly revision: number;
-  /** The key with its value, or null if it does not exist. */
-  readonly pair: Pair | null;
-  /** If the key was deleted while it was open, this is a revision before that deletion. */
-  readonly deletedAfter: number | null;
 }
 
 export function KeyDetails({ store, name }: Props) {
@@ -94,6 +91,7 @@ export function KeyDetails({ store, name }: Props) {
       {past === null && pair !== null && (
         <>
           <Metadata pair={pair} etcd={live.value?.store} />
+          {live.value && isCandidate(pair) && <LockQueue etcd={live.value.store} pair={pair} />}
           <Value name={name} value={pair.value} />
         </>
       )}
@@ -149,7 +147,7 @@ function Metadata({ pair, etcd }: { pair: Pair; etcd: Etcd | undefined }) {
           <dt>
             {isDeadline(BigInt(pair.lease))
               ? t('expires {date}', {
-                  date: new Date(deadlineOf(BigInt(pair.lease))).toLocaleString(),
+                  date: new Date(deadlineOf(BigInt(pair.lease))).toLocaleString(language.value),
                 })
               : t('lease {id}', { id: pair.lease })}
           </dt>
@@ -168,14 +166,11 @@ function OldValue({
   version,
   onClose,
 }: Props & { version: Version; onClose: () => void }) {
-  const query = {
-    ...singleKey(name),
-    limit: 1,
-    revision: version.seenAt,
-    withValues: true,
-  } as const;
-  const { value: found, error } = usePolled(() => store.range(query), [store], NO_REFRESH);
-  const value = found?.pairs[0]?.value;
+  const { value, error } = usePolled(
+    () => readValue(store, name, version.seenAt),
+    [store],
+    NO_REFRESH,
+  );
   return (
     <>
       <p class="notice">
@@ -185,98 +180,11 @@ function OldValue({
         </button>
       </p>
       <ErrorNotice error={error} />
-      {value === undefined ? (
-        <p class="empty">{found === null ? t('Older changes are compacted.') : t('loading …')}</p>
+      {value === undefined || value === null ? (
+        <p class="empty">{value === null ? t('Older changes are compacted.') : t('loading …')}</p>
       ) : (
         <Value name={name} value={value} />
       )}
     </>
   );
-}
-
-interface VersionsProps extends Props {
-  readonly current: KeyState;
-  readonly chosen: Version | null;
-  readonly onChoose: (version: Version) => void;
-}
-
-function Versions({ store, name, current, chosen, onChoose }: VersionsProps) {
-  const [versionsMax, setVersionsMax] = useState(VERSIONS_PER_PAGE);
-  const [searchesDeletions, setSearchesDeletions] = useState(false);
-  const deletions = useDeletions(
-    store,
-    name,
-    searchesDeletions ? FIRST_REVISION : current.deletedAfter,
-    current,
-  );
-  const { value: history, error } = usePolled<History>(
-    () => readHistory(store, name, { revision: current.revision, versionsMax, deletions }),
-    [current, versionsMax, deletions],
-    NO_REFRESH,
-  );
-  const selectedRevision = chosen?.modRevision ?? current.pair?.modRevision;
-  return (
-    <section class="history" aria-label={t('History')}>
-      <h3>{t('History')}</h3>
-      <ErrorNotice error={error} />
-      <ol>
-        {history?.versions.map((version) => (
-          <li key={version.modRevision}>
-            <button
-              type="button"
-              disabled={version.pair === null}
-              aria-pressed={version.modRevision === selectedRevision}
-              onClick={() => onChoose(version)}
-            >
-              {t('revision {revision}', { revision: String(version.modRevision) })}{' '}
-              <small>{describeChange(version)}</small>
-            </button>
-          </li>
-        ))}
-      </ol>
-      {history?.end === 'more' && (
-        <button
-          type="button"
-          class="text"
-          onClick={() => setVersionsMax(versionsMax + VERSIONS_PER_PAGE)}
-        >
-          {t('show older changes')}
-        </button>
-      )}
-      {history?.end === 'compacted' && <p class="note">{t('Older changes are compacted.')}</p>}
-      {history?.end === 'absent' &&
-        (searchesDeletions ? (
-          <p class="note">{t('No older changes were found.')}</p>
-        ) : (
-          <button type="button" class="text" onClick={() => setSearchesDeletions(true)}>
-            {t('look for earlier deletions')}
-          </button>
-        ))}
-    </section>
-  );
-}
-
-function describeChange({ pair }: Version): string {
-  if (pair === null) return t('deleted');
-  return pair.version === 1 ? t('created') : t('changed');
-}
-
-/** Watches the key's deletions from revision `from`. This is costly for the server, so null turns it off. */
-function useDeletions(
-  store: KeyStore,
-  key: Bytes,
-  from: number | null,
-  { pair }: KeyState,
-): readonly number[] {
-  const [deletions, setDeletions] = useState<readonly number[]>([]);
-  useEffect(() => {
-    if (from === null) return;
-    const controller = new AbortController();
-    const add = (more: readonly number[]): void =>
-      setDeletions((previous) => [...new Set([...previous, ...more])]);
-    // Errors are ignored: the proxy ends an idle watch, and the polling of the key shows any other failure.
-    store.followDeletions(key, from, add, controller.signal).catch(() => undefined);
-    return () => controller.abort();
-  }, [from, pair?.createRevision]);
-  return deletions;
 }

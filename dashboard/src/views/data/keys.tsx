@@ -4,7 +4,7 @@
  */
 import { useEffect, useState } from 'preact/hooks';
 import { formatShortKey, parseKey, type Bytes } from '../../data/bytes.js';
-import { NO_LEASE, type KeyStore, type Pair } from '../../data/key-store.js';
+import type { KeyStore } from '../../data/key-store.js';
 import { readRows, type Row, type Rows } from '../../data/rows.js';
 import { NEW_SEARCH, searchKeys } from '../../data/tree.js';
 import {
@@ -14,7 +14,6 @@ import {
   newKeyPrefix,
   selectedKey,
   searchInput,
-  showKey,
   writer,
 } from '../../state/data.js';
 import { formatNumber, t } from '../../texts/translations.js';
@@ -25,6 +24,7 @@ import { LongList } from '../widgets/long-list.js';
 import { DeleteFolder } from './deletion.js';
 import { Editor } from './editor.js';
 import { KeyDetails } from './key-details.js';
+import { ColumnHeadings, KeyRow, type Style } from './key-row.js';
 import { ErrorNotice, LoginGate } from './login.js';
 
 const ROW_HEIGHT = 32;
@@ -63,6 +63,7 @@ export function Keys({ store }: { store: KeyStore }) {
           ) : (
             tree && (
               <Tree
+                store={store}
                 tree={tree}
                 searchText={tree.searchText}
                 onSearch={() => setSubstringQuery(tree.searchText)}
@@ -139,10 +140,12 @@ function Details({ store }: { store: KeyStore }) {
 }
 
 function Tree({
+  store,
   tree: { rows, count },
   searchText,
   onSearch,
 }: {
+  store: KeyStore;
   tree: Rows;
   searchText: string;
   onSearch: () => void;
@@ -165,14 +168,16 @@ function Tree({
           </button>
         )}
       </p>
-      {count === 0 && <p class="empty">{t('There are no keys yet.')}</p>}
+      {count === 0 ? <p class="empty">{t('There are no keys yet.')}</p> : <ColumnHeadings />}
       <LongList
         count={rows.length}
         rowHeight={ROW_HEIGHT}
         label={t('tree of keys')}
         getKey={getKey}
       >
-        {(i) => rows[i] && <TreeRow row={rows[i]} onDelete={etcd && setPrefixToDelete} />}
+        {(i) =>
+          rows[i] && <TreeRow store={store} row={rows[i]} onDelete={etcd && setPrefixToDelete} />
+        }
       </LongList>
       {prefixToDelete !== null && etcd !== null && (
         <DeleteFolder etcd={etcd} prefix={prefixToDelete} onClose={() => setPrefixToDelete(null)} />
@@ -181,11 +186,19 @@ function Tree({
   );
 }
 
-function TreeRow({ row, onDelete }: { row: Row; onDelete: ((prefix: Bytes) => void) | null }) {
+function TreeRow({
+  store,
+  row,
+  onDelete,
+}: {
+  store: KeyStore;
+  row: Row;
+  onDelete: ((prefix: Bytes) => void) | null;
+}) {
   const style = { '--depth': Math.min(row.depth, INDENTS_MAX) };
   if (row.kind === 'pages') return <Pager row={row} style={style} />;
   const name = formatShortKey(row.key.slice(row.depth === 0 ? 0 : row.parent.length) || row.key);
-  if (row.kind === 'key') return <KeyRow pair={row.pair} name={name} style={style} />;
+  if (row.kind === 'key') return <KeyRow store={store} pair={row.pair} name={name} style={style} />;
   const toggle = (): void => {
     const { isOpen, starts } = expansion.value;
     expansion.value = { starts, isOpen: new Map(isOpen).set(row.key, !row.isOpen) };
@@ -208,27 +221,6 @@ function TreeRow({ row, onDelete }: { row: Row; onDelete: ((prefix: Bytes) => vo
           <Icon name="bin" />
         </button>
       )}
-    </div>
-  );
-}
-
-type Style = Readonly<Record<string, number>>;
-
-function KeyRow({ pair, name, style = {} }: { pair: Pair; name: string; style?: Style }) {
-  return (
-    <div class="tree-row key" style={style}>
-      <button
-        type="button"
-        aria-current={selectedKey.value === pair.key ? 'true' : undefined}
-        onClick={() => showKey(pair.key)}
-      >
-        <bdi>{name}</bdi>
-        {pair.lease !== NO_LEASE && (
-          <span class="count" title={t('expires')}>
-            <Icon name="clock" />
-          </span>
-        )}
-      </button>
     </div>
   );
 }
@@ -303,8 +295,18 @@ function Search({ store, searchText }: { store: KeyStore; searchText: string }) 
         )}
       </p>
       <ErrorNotice error={error} />
-      <LongList count={matches.length} rowHeight={ROW_HEIGHT} label={t('keys that were found')}>
-        {(i) => matches[i] && <KeyRow pair={matches[i]} name={formatShortKey(matches[i].key)} />}
+      {matches.length > 0 && <ColumnHeadings />}
+      <LongList
+        count={matches.length}
+        getKey={(i) => matches[i]?.key ?? ''}
+        rowHeight={ROW_HEIGHT}
+        label={t('keys that were found')}
+      >
+        {(i) =>
+          matches[i] && (
+            <KeyRow store={store} pair={matches[i]} name={formatShortKey(matches[i].key)} />
+          )
+        }
       </LongList>
     </>
   );

@@ -29,7 +29,7 @@ await withDashboard(async (relevo, open) => {
   await relevo.put(key, value, { ttl: 90 });
   const watched = await open();
   for (const name of ['Data', 'show values', ...SERVICES.path]) await watched.press(name);
-  await watched.page.locator('.history li').nth(2).waitFor();
+  await watched.page.locator('.history .short-value').nth(2).waitFor();
   for (const colorScheme of ['light', 'dark']) {
     await watched.page.emulateMedia({ colorScheme });
     await watched.page.screenshot({ path: join(OUT, `data-${colorScheme}.png`) });

@@ -236,7 +236,7 @@ export class Etcd implements KeyStore {
     return this.#range({ from: prefix, to: endOfPrefix(prefix), limit: COUNT_ONLY });
   }
 
-  /** Reads the keys with a prefix that were created first, without values. Rejects if the user may not read them all. */
+  /** Reads the oldest keys with a prefix, without values. Rejects if the user may not read them all. */
   oldest(prefix: Bytes, limit: number): Promise<RangeResult> {
     const order = { sort_target: 'CREATE', sort_order: 'ASCEND' };
     return this.#range({ from: prefix, to: endOfPrefix(prefix), limit }, order);

@@ -121,7 +121,7 @@ const ALLOWED = [
   ],
   [
     'dashboard',
-    ['simulator', 'core/diagnostics', 'core/events', 'runtime/folders', MESSAGES],
+    ['simulator', 'core/api', 'core/diagnostics', 'core/events', 'runtime/folders', MESSAGES],
     'The dashboard gets live data over HTTP, and runs the simulator for everything else.',
   ],
   [

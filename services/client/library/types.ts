@@ -264,7 +264,10 @@ export interface Pair {
   readonly version: number;
   /** The lease of the key, or 0 if it is permanent. With a `ttl`, this id stands for the deadline. */
   readonly lease: LeaseId;
-  /** When the key's `ttl` ends, by the leader's clock. It is null without a `ttl`, and for a `ttl` in front of etcd. */
+  /**
+   * When the key's `ttl` ends, by the leader's clock. It is null without a `ttl`, for a `ttl` in front of etcd, and
+   * in a range with `keysOnly`.
+   */
   readonly expiresAt: Date | null;
   /** Parses the value. Throws a `SyntaxError` that names the key. */
   json(): unknown;

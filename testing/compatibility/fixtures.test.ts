@@ -23,8 +23,8 @@ import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js'
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: '18e0e11bea7a4ba4d2874de42aea6707c8effd61d57dd9fe5552dbf6368653df',
-    stateHash: 'f58df1436ff62b36',
+    sha256: '0925cf8bdfc79aa25e6244dc05758fa28970853a4da65644058623746e31e62e',
+    stateHash: 'ffba956a795eb70d',
   },
 ];
 

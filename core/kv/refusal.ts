@@ -139,7 +139,7 @@ export function comparesTooExpensive(passesMax: number): Refused {
 
 export function notAuthenticated(): Refused {
   const message =
-    'authentication is enabled, and the request has no user; log in (add --user NAME:PASSWORD to the command, or set RELEVO_USER).';
+    'authentication is enabled, and the request has no user; log in (add --user NAME to the command, or set RELEVO_USER=NAME:PASSWORD).';
   return refused('not-authenticated', message);
 }
 

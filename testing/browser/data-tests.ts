@@ -190,7 +190,7 @@ export async function keepsToRights(site: Site): Promise<void> {
   await page.getByText('2 keys deleted').waitFor();
   await watched.press('Changes');
   await page.getByText('The roles of the user ada do not allow this').waitFor();
-  await page.getByText('Enter a prefix that you may read').waitFor();
+  await shows(page.getByText('Enter a prefix that you may read'), 'app/, docs/');
   await page.getByLabel('prefix').fill('app/');
   const isOverEtcd = await page.getByRole('heading', { name: /etcd/ }).isVisible();
   await shows(

@@ -147,6 +147,13 @@ export class Etcd implements KeyStore {
     return { revision: Number(header.revision), count: Number(count), pairs: kvs.map(toPair) };
   }
 
+  /** Returns the prefixes that the user's roles let the user read, in order. */
+  async readablePrefixes(): Promise<Bytes[]> {
+    await this.#loadPermissions();
+    const whole = this.#readableRanges.filter(({ from, to }) => to === endOfPrefix(from));
+    return [...new Set(whole.map(({ from }) => from))].sort();
+  }
+
   async #loadPermissions(): Promise<void> {
     const roles = await this.userRoles(this.#api.login.peek()?.name ?? '');
     const permissions = await Promise.all(roles.map((role) => this.rolePermissions(role)));

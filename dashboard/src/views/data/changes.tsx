@@ -7,7 +7,7 @@ import { followChanges, needsWiderWindow, REVISIONS_MAX, type Replay } from '../
 import { showKey } from '../../state/data.js';
 import { t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
-import { usePolled } from '../widgets/hooks.js';
+import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
 import { LoginGate } from './login.js';
 import { readStamps, TimeAndUser } from './stamps.js';
 
@@ -55,7 +55,7 @@ function ChangeList({ etcd, prefix }: { etcd: Etcd; prefix: Bytes }) {
   return (
     <LoginGate error={error}>
       {error === null && <p class="summary">{describeReach(replay)}</p>}
-      {isDenied(error) && <p class="summary">{t('Enter a prefix that you may read.')}</p>}
+      {isDenied(error) && <ReadablePrefixes etcd={etcd} />}
       <div class="scroll">
         {rows.map((row) => (
           <Row
@@ -66,6 +66,16 @@ function ChangeList({ etcd, prefix }: { etcd: Etcd; prefix: Bytes }) {
         ))}
       </div>
     </LoginGate>
+  );
+}
+
+function ReadablePrefixes({ etcd }: { etcd: Etcd }) {
+  const { value: prefixes = [] } = usePolled(() => etcd.readablePrefixes(), [etcd], NO_REFRESH);
+  return (
+    <p class="summary">
+      {t('Enter a prefix that you may read.')}{' '}
+      <code>{prefixes.map((prefix) => formatShortKey(prefix)).join(', ')}</code>
+    </p>
   );
 }
 

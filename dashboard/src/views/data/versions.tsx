@@ -4,7 +4,7 @@ import type { Bytes } from '../../data/bytes.js';
 import type { Etcd, Stamp } from '../../data/etcd.js';
 import { readHistory, type Version } from '../../data/history.js';
 import { NO_LEASE, readValue, type KeyStore, type Pair } from '../../data/key-store.js';
-import { writeCount, writer } from '../../state/data.js';
+import { live, writeCount, writer } from '../../state/data.js';
 import { showToast } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
@@ -58,10 +58,12 @@ export function Versions({ store, name, current, chosen, onChoose }: Props) {
     [current, versionsMax, deletions],
     NO_REFRESH,
   );
+  const readOnlyReason = live.value?.dataReadOnlyReason ?? null;
   const selectedRevision = chosen?.modRevision ?? current.pair?.modRevision;
   return (
     <section class="history" aria-label={t('History')}>
       <h3>{t('History')}</h3>
+      {readOnlyReason !== null && <p class="note">{readOnlyReason}</p>}
       <ErrorNotice error={error} />
       <ol>
         {history?.versions.map((version, index) => (
@@ -149,7 +151,14 @@ function VersionRow({ store, name, version, stamp, newest, isSelected, onChoose 
       </div>
       {isNewest && <span class="note">{t('current')}</span>}
       {canRestore && etcd !== null && (
-        <button type="button" disabled={isSaving} onClick={() => void restore(etcd)}>
+        <button
+          type="button"
+          disabled={isSaving}
+          // The rows move after a restore, so the second click of a double click would hit another version.
+          onClick={({ detail: clicks }) => {
+            if (clicks <= 1) void restore(etcd);
+          }}
+        >
           {t('restore')}
         </button>
       )}

@@ -3,7 +3,8 @@
  * types. The help dialog lists them.
  */
 import { NO_NODE } from './sources/source.js';
-import { applyAction, forkLive, playStep } from './state/commands.js';
+import { applyAction, forkLive } from './state/commands.js';
+import { goBackward, goForward } from './state/lesson-navigation.js';
 import {
   forkHere,
   goLive,
@@ -27,6 +28,14 @@ import {
 import { t } from './texts/translations.js';
 import { isDroppable } from './views/labels.js';
 
+/** A presenter's remote control sends PageDown and PageUp. */
+const LESSON_KEYS: Readonly<Record<string, typeof goForward>> = {
+  ArrowRight: goForward,
+  PageDown: goForward,
+  ArrowLeft: goBackward,
+  PageUp: goBackward,
+};
+
 export function listenToKeys(): void {
   addEventListener('keydown', (event) => {
     const { target, key, shiftKey } = event;
@@ -41,7 +50,8 @@ export function listenToKeys(): void {
     if ((view.value === 'data' || !seesCluster.value) && key !== '?') return;
     const direction = key === 'ArrowLeft' ? -1 : 1;
     const isSideways = key === 'ArrowLeft' || key === 'ArrowRight';
-    if (isSideways && lesson.value !== null) playStep(lesson.value.stepIndex + direction);
+    const move = view.value === 'cluster' ? LESSON_KEYS[key] : undefined;
+    if (move !== undefined && lesson.value !== null) move(lesson.value);
     else if (isSideways && shiftKey) shiftEvent(direction);
     else if (!handleKey(key)) return;
     event.preventDefault();

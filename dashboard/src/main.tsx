@@ -5,7 +5,8 @@
 import { render } from 'preact';
 import { listenToKeys } from './keyboard.js';
 import { startClock } from './state/clock.js';
-import { openFromUrl, watchUrlForToken } from './state/startup.js';
+import { recordLessonHistory } from './state/lesson-sharing.js';
+import { openFromUrl, watchUrl } from './state/startup.js';
 import { watchTraffic } from './state/traffic.js';
 import { detectLanguage } from './texts/translations.js';
 import { App } from './views/app.js';
@@ -22,5 +23,6 @@ watchTraffic();
 watchPresentation();
 acceptFiles();
 guardDraft();
-watchUrlForToken();
+watchUrl();
+recordLessonHistory();
 void openFromUrl();

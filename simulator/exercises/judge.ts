@@ -172,7 +172,11 @@ function writeLesson({ title, settings, steps }: Check, rule: string, observed: 
     "> on: This run uses Relevo's own rule.",
     ...toLines(run),
   ]);
-  const header = [...toLines(settings), `    rule ${JSON.stringify(rule)} off then on`];
+  const header = [
+    ...toLines(settings),
+    '    draw logs',
+    `    rule ${JSON.stringify(rule)} off then on`,
+  ];
   return [`# ${title}`, 'A counter-example for your rule.', ...header, ...sections].join('\n');
 }
 

@@ -16,8 +16,11 @@ export type {
   ActionResult,
   CallStatus,
   ForkedNode,
+  MessageInFlight,
+  MessageKind,
   Moment,
   Script,
   Start,
 } from './types.js';
+export { MESSAGE_KINDS } from './types.js';
 export { ELECTION_HEARTBEATS, SCRIPT_LIMITS } from './validation.js';

@@ -13,12 +13,14 @@ import { ActionExecutor } from './action-executor.js';
 import { Calls } from './calls.js';
 import { Faults } from './faults.js';
 import { findDeletions, listKeys, readRange, type KeyQuery } from './keys.js';
+import { listMessages } from './messages.js';
 import { clusterStatus } from './statuses.js';
 import type {
   Action,
   ActionResult,
   CallStatus,
   KeyStatus,
+  MessageInFlight,
   Moment,
   Script,
   ScriptedAction,
@@ -150,6 +152,10 @@ export class Playground {
   /** The state and the counters of the proxy's router, unless the proxy is down. */
   routerView(): RouterView | undefined {
     return this.world.proxy.router?.view();
+  }
+
+  messages(): readonly MessageInFlight[] {
+    return listMessages(this.world);
   }
 
   calls(): readonly CallStatus[] {

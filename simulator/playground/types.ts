@@ -165,3 +165,32 @@ export interface KeyStatus {
   readonly modRevision: number;
   readonly version: number;
 }
+
+/** The purposes of messages. `copy` is AppendEntries with entries, `commit` is one without, and `stored` its success. */
+export const MESSAGE_KINDS = [
+  'request',
+  'answer',
+  'report',
+  'pre-vote-request',
+  'pre-vote',
+  'vote-request',
+  'vote',
+  'heartbeat',
+  'copy',
+  'stored',
+  'commit',
+  'read-check',
+  'read-checked',
+] as const;
+export type MessageKind = (typeof MESSAGE_KINDS)[number];
+
+export interface MessageInFlight {
+  readonly kind: MessageKind;
+  /** Each end is the name of a node, `proxy` or `client`. */
+  readonly from: string;
+  readonly to: string;
+  readonly sentMs: number;
+  /** The time of arrival, unless the link is cut. */
+  readonly dueMs: number;
+  readonly isCut: boolean;
+}

@@ -1,40 +1,38 @@
-/**
- * The lessons in the order of a course, as the dashboard lists them. Each name is a `.scenario`
- * file in this directory. A lesson uses only what the earlier ones have shown.
- */
-export const COURSE = [
-  { title: 'One node', names: ['one-node'] },
+/** The order of the lessons. Each name is a `.scenario` file in this directory. */
+
+/** The course for beginners. A lesson uses only the words and symbols that it or an earlier one explains. */
+export const COURSE: readonly string[] = [
+  'one-node',
+  'replication',
+  'election',
+  'one-write',
+  'new-leader',
+  'leader-cut-off',
+  'three-without-synchronisation',
+  'happy-path',
+  'follower-off',
+  'leader-off',
+];
+
+/** The other lessons, by topic. They assume the course. */
+export const DEEPER_LESSONS = [
   {
     title: 'Replication',
-    names: [
-      'replication',
-      'happy-path',
-      'write-through-a-follower',
-      'follower-off',
-      'four-nodes',
-      'quorum-never-reached',
-    ],
+    names: ['write-through-a-follower', 'four-nodes', 'quorum-never-reached'],
   },
   {
     title: 'Elections',
-    names: [
-      'leader-off',
-      'three-servers',
-      'split-vote',
-      'silent-leader',
-      'stale-candidate-refused',
-    ],
+    names: ['three-servers', 'split-vote', 'silent-leader', 'stale-candidate-refused'],
   },
   {
     title: 'Terms',
-    names: ['leader-cut-off', 'old-leader-reconnected', 'old-leader-more-entries'],
+    names: ['old-leader-reconnected', 'old-leader-more-entries'],
   },
   { title: 'Hard cases', names: ['diverging-logs', 'log-too-long'] },
   {
     title: 'Common mistakes, and why they are wrong',
     names: [
       'answered-and-lost',
-      'three-without-synchronisation',
       'half-is-enough',
       'two-votes',
       'forgotten-vote',
@@ -51,3 +49,5 @@ export const COURSE = [
     ],
   },
 ] as const;
+
+export const LESSON_ORDER = [...COURSE, ...DEEPER_LESSONS.flatMap(({ names }) => [...names])];

@@ -2,11 +2,11 @@
  * The entry point of scenarios: stories about a cluster that are both lessons and tests (docs/teaching.md). It exports the
  * pure parts, which the dashboard and `npm run scenario` share: the parser, the runner, and the reports.
  */
-export { COURSE } from './course.js';
+export { COURSE, DEEPER_LESSONS, LESSON_ORDER } from './course.js';
 export { splitLesson } from './language/lesson-file.js';
 export { parseScenario } from './language/parser.js';
 export { ScenarioError } from './language/scenario-error.js';
-export type { Scenario } from './language/syntax.js';
+export type { Part, Picture, Scenario, Step } from './language/syntax.js';
 export {
   conclusionOf,
   LANGUAGES,

@@ -97,6 +97,7 @@ const LESSON = `# My lesson
 It is short.
 
     cluster ada, bob, cy
+    draw logs
 
 ## first: The first write
 The cluster writes a key.

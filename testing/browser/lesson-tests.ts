@@ -1,5 +1,5 @@
 /** Lessons in the dashboard. */
-import { COURSE } from '#simulator/scenarios/index.js';
+import { DEEPER_LESSONS } from '#simulator/scenarios/index.js';
 import { IS_FULL_SIZE } from '../jest/size.js';
 import { fullSizeTest, live, open, sharedSite } from './site.js';
 import type { WatchedPage } from './watched-page.js';
@@ -12,7 +12,7 @@ const COLLECT_RED_LABELS = `{
   }).observe(document.body, { subtree: true, childList: true, attributes: true });
 }`;
 
-const SCREENS = [
+export const SCREENS = [
   { width: 1_366, height: 768 },
   { width: 390, height: 664 },
 ];
@@ -21,6 +21,7 @@ const FIVE_NODES = `# Five nodes
 No lesson of the course has so many.
 
     cluster ada, bob, cy, dan, eve
+    draw logs, votes
 
 ## first: The first write
 Five nodes vote for a leader. A client sends it a write, and the leader sends the entry to the others.
@@ -30,14 +31,14 @@ Five nodes vote for a leader. A client sends it a write, and the leader sends th
     set x 1
 `;
 
-const NAMES = IS_FULL_SIZE ? COURSE.flatMap(({ names }) => [...names]) : ['figure-8'];
+const NAMES = IS_FULL_SIZE ? DEEPER_LESSONS.flatMap(({ names }) => [...names]) : ['figure-8'];
 const LINKS = [
   ...NAMES.map((name) => ({ name, link: name })),
   { name: 'five nodes', link: `1.${Buffer.from(FIVE_NODES).toString('base64url')}` },
 ];
 
 /** Runs in the browser. Lists the parts of a lesson that are absent, tiny, outside their frame, or need scrolling. */
-const OFF_SCREEN = `['html', '.lesson', '.caption', '.node .disc', '.node .name', '.lesson .accent'].filter((selector) => {
+export const OFF_SCREEN = `['html', '.lesson', '.caption', '.node .disc, .outline', '.node .name, .diagram text', '.lesson .accent'].filter((selector) => {
   const parts = [...document.querySelectorAll(selector)];
   return parts.length === 0 || parts.some((part) => {
     const { top, left, bottom, right, height } = part.getBoundingClientRect();
@@ -78,7 +79,7 @@ export function testLessons(): void {
           ];
           expect({ step, screen, problems }).toEqual({ step, screen, problems: [] });
         }
-        if (await next.isDisabled()) break;
+        if ((await page.locator('.caption h2').innerText()).startsWith(`${step}/${step} `)) break;
         await next.click();
       }
       // The check finds a caption that pushes the button out.
@@ -95,24 +96,23 @@ export function testLessons(): void {
       await watched.showDetails();
       await watched.press('Lessons');
       await watched.page.locator('.lesson-list b').first().waitFor();
-      const titles = await watched.page.locator('.lesson-list b').allInnerTexts();
-      expect(titles.slice(0, 2)).toEqual(['One node', 'Replication']);
       await watched.press(/^An acknowledged write is lost/);
       await watched.hurry();
       for (const [rule, answer, alerts] of [
         ['rule off', /: missing$/, 1],
         ['rule on', /: 2$/, 0],
       ] as const) {
-        await watched.press(rule);
+        await watched.page.getByRole('button', { name: rule, pressed: true }).waitFor();
         for (let step = 2; step <= 4; step += 1) await watched.press('Next');
         await endOfStep(watched, 4);
         expect(await watched.page.locator('.client b').innerText()).toMatch(answer);
         expect(await watched.page.getByText('Safety is violated').count()).toBe(alerts);
+        await watched.press('Next');
       }
       await watched.press('Lessons');
       await watched.press('Español');
       expect(await watched.page.locator('.lessons').getAttribute('lang')).toBe('es');
-      await watched.press(/^No falla nada/);
+      await watched.page.locator('.lesson-list button').first().click();
       await watched.press('Siguiente');
       await endOfStep(watched, 2);
       const english = /\b(the|is|of|leader|follower|term|until|expect|set)\b/;
@@ -124,20 +124,6 @@ export function testLessons(): void {
     },
   );
 
-  fullSizeTest(
-    'a step ends before the next one begins, and the proxy shows its queue',
-    async () => {
-      const watched = await openLesson('leader-off');
-      for (const down of [0, 1]) {
-        await endOfStep(watched, down + 1);
-        expect(await watched.page.locator('.node.down').count()).toBe(down);
-        expect(await watched.page.locator('.proxy').textContent()).toContain(`${down} waiting`);
-        await watched.press('Next');
-      }
-      await watched.end();
-    },
-  );
-
   test('figure 8 shows the lost entry and no proxy, also back in time', async () => {
     const watched = await openLesson('figure-8');
     const { page } = watched;
@@ -145,11 +131,13 @@ export function testLessons(): void {
     for (let step = 2; step <= 6; step += 1) await watched.press('Next');
     await page.getByText('A committed entry is lost.').waitFor();
     expect(await entriesOfBob.allInnerTexts()).toEqual(['x=1', 'no-op', '∗', 'no-op']);
+    expect(await page.getByText('Safety is violated').count()).toBe(1);
     expect(await page.locator('.proxy').count()).toBe(0);
     expect(await watched.violations()).toEqual([]);
     await page.keyboard.press('ArrowLeft');
     await endOfStep(watched, 5);
     expect(await entriesOfBob.allInnerTexts()).toEqual(['x=1', 'x=2']);
+    expect(await page.getByText('Safety is violated').count()).toBe(0);
     // The conclusion waits for the end of its step, which is far away at the lowest speed.
     for (let i = 0; i < 8; i += 1) await page.keyboard.press('[');
     await watched.press('again');

@@ -4,6 +4,7 @@ import { RULES_OFF, rulesOf } from '#simulator/mutants/rules.js';
 import {
   COURSE,
   LANGUAGES,
+  LESSON_ORDER,
   listRuns,
   parseScenario,
   PlaygroundStage,
@@ -15,6 +16,9 @@ const stage = {
   resolve: rulesOf,
   sha256: (text: string) => createHash('sha256').update(text).digest('hex'),
 };
+
+/** Three lines on a phone. */
+const SENTENCE_LENGTH_MAX = 120;
 
 const lessons = listScenarios().map((name) => parseLesson(readScenario(name)));
 
@@ -122,17 +126,24 @@ describe('texts', () => {
     expect(findLateSteps(record)).toEqual(['two']);
   });
 
-  test('the course has each scenario once', () => {
-    expect(COURSE.flatMap(({ names }) => [...names]).sort()).toEqual(listScenarios());
+  test('the dashboard lists each scenario once', () => {
+    expect([...LESSON_ORDER].sort()).toEqual(listScenarios());
   });
 
   test.each(lessons.map((lesson) => [lesson.scenario.name, lesson] as const))(
-    '%s: every step has a title, what happens, and what it proves, in each language',
+    '%s: every step has its texts in each language',
     (_, { scenario, texts }) => {
       const ids = scenario.steps.map(({ id }) => id);
       for (const language of LANGUAGES) {
         expect([...texts[language].steps.keys()]).toEqual(ids);
         expect(texts[language].title).not.toBe('');
+        // A step of the course is one short sentence. Any other step also says what happens, and what that proves.
+        const misfits = [...texts[language].steps.values()].filter(({ title, happens, proves }) =>
+          COURSE.includes(scenario.name)
+            ? happens !== '' || title.length > SENTENCE_LENGTH_MAX
+            : happens === '' || proves === '',
+        );
+        expect(misfits).toEqual([]);
         const lackingSecondConclusion = scenario.steps.filter(
           ({ id, statements }) =>
             statements.some(({ when }) => when !== null) &&
@@ -157,6 +168,7 @@ describe('a scenario that is wrong about the cluster fails', () => {
     ['expect state cy down', 'cy is up'],
     ['expect role cy leader', 'cy is follower'],
     ['expect reported cy "leads"', 'last message of cy'],
+    ['expect sending bob vote', 'bob is sending'],
     ['expect broken', 'all invariants hold'],
     ['expect version ada 1 2', '1 was changed 1 times'],
     ['expect files equal', 'ada none'],

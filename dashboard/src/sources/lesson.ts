@@ -3,8 +3,9 @@
  * ends. The worker then replays the recorded script at the speed that the user chooses.
  */
 import { rulesOf } from '#simulator/mutants/rules.js';
-import type { Script } from '#simulator/playground/index.js';
-import { parseScenario, PlaygroundStage } from '#simulator/scenarios/index.js';
+import { Playground, type MessageInFlight, type Script } from '#simulator/playground/index.js';
+import { parseScenario, PlaygroundStage, type Step } from '#simulator/scenarios/index.js';
+import { selectArrows } from './arrows.js';
 import type { LessonStep } from './messages.js';
 
 const FNV_OFFSET_BASIS = 0x811c9dc5;
@@ -24,20 +25,61 @@ export function recordLesson(name: string, text: string, ruleOff: boolean): Reco
   const observer = {
     stepBegins: () => actionsBeforeStep.push(stage.playground.moment.actions),
   };
-  const run = stage.run(parseScenario(name, text), { ruleOff, fast: true, observer });
-  const actionCount = stage.playground.moment.actions;
-  const steps = run.steps.map(({ id, beganMs, endedMs, passed, statements }, index) => ({
-    id,
-    passed,
-    began: { atMs: beganMs, actions: actionsBeforeStep[index] ?? actionCount },
-    ended: { atMs: endedMs, actions: actionsBeforeStep[index + 1] ?? actionCount },
-    failure: statements
-      .filter(({ verdict }) => verdict === 'failed')
-      .map(({ text, description }) => `${text}: ${description}`)
-      .join(' '),
-  }));
+  const scenario = parseScenario(name, text);
+  const run = stage.run(scenario, { ruleOff, fast: true, observer });
+  const { script } = stage.playground;
+  const calls = stage.playground.calls();
+  const messages = scenario.steps.some(({ picture }) => picture.arrows.length > 0)
+    ? collectMessages(script)
+    : [];
+  const actionsBefore = (index: number): number =>
+    actionsBeforeStep[index] ?? script.actions.length;
+  const violationIndex = scenario.steps.findIndex(
+    (step) => expectsViolation(step) || step === scenario.steps.at(-1),
+  );
+  const steps = scenario.steps.flatMap(({ id, picture }, index): LessonStep[] => {
+    const record = run.steps[index];
+    if (record === undefined || picture.parts.includes('nothing')) return [];
+    // The cluster keeps running while the learner has the controls.
+    const endedMs = picture.parts.includes('controls') ? Infinity : record.endedMs;
+    return [
+      {
+        id,
+        picture,
+        passed: record.passed,
+        began: { atMs: record.beganMs, actions: actionsBefore(index) },
+        ended: { atMs: endedMs, actions: actionsBefore(index + 1) },
+        arrows: selectArrows(messages, calls, picture, record),
+        showsViolation: index >= violationIndex,
+        failure: record.statements
+          .filter(({ verdict }) => verdict === 'failed')
+          .map(({ text, description }) => `${text}: ${description}`)
+          .join(' '),
+      },
+    ];
+  });
   const eventsMs = stage.playground.feed().map(({ atMs }) => atMs);
-  return { steps, script: stage.playground.script, eventsMs };
+  return { steps, script, eventsMs };
+}
+
+const expectsViolation = ({ statements }: Step): boolean =>
+  statements.some(({ command }) => 'condition' in command && command.condition.type === 'broken');
+
+/** Replays a script event by event, and returns all its messages in the order of sending. */
+function collectMessages(script: Script): readonly MessageInFlight[] {
+  const playground = new Playground(script.start, rulesOf);
+  const messages = new Map<string, MessageInFlight>();
+  while (playground.events < script.events) {
+    const action = script.actions[playground.moment.actions];
+    if (action?.at === playground.events) playground.redo(action);
+    else playground.step();
+    for (const message of playground.messages()) {
+      const { kind, from, to, sentMs, dueMs } = message;
+      // The state of the link when the message is due decides whether it arrives.
+      if (dueMs >= playground.atMs) messages.set(`${kind} ${from} ${to} ${sentMs}`, message);
+    }
+  }
+  return [...messages.values()];
 }
 
 /** Scenarios only compare hashes, so FNV-1a can replace SHA-256, which browsers offer only asynchronously. */

@@ -1,6 +1,13 @@
 /** The messages between playground-source.ts and the web worker that runs the simulated cluster (worker.ts). */
 import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.js';
-import type { Action, CallStatus, Moment, Start } from '#simulator/playground/index.js';
+import type {
+  Action,
+  CallStatus,
+  MessageInFlight,
+  Moment,
+  Start,
+} from '#simulator/playground/index.js';
+import type { Picture } from '#simulator/scenarios/index.js';
 import type { Query } from '../data/key-store.js';
 
 /** The worker replies to each of these with `answer` or `refused`. */
@@ -15,12 +22,24 @@ export type WorkerRequest =
   | { readonly type: 'script' };
 
 /** A point in a lesson. It needs the number of actions, because two actions of different steps may have the same time. */
-export type LessonPosition = Pick<Moment, 'actions' | 'atMs'>;
+type LessonPosition = Pick<Moment, 'actions' | 'atMs'>;
+
+export interface Arrow extends MessageInFlight {
+  /** The client's newest call when the message was sent, with its final result. */
+  readonly call: CallStatus | undefined;
+}
+
+/** The first few keys in the store of each running node, as `x=1`, by the node's name. */
+export type NodeValues = Readonly<Record<string, readonly string[]>>;
 
 export interface LessonStep {
   readonly id: string;
   readonly began: LessonPosition;
   readonly ended: LessonPosition;
+  readonly picture: Picture;
+  readonly arrows: readonly Arrow[];
+  /** Whether the story has reached its violation. The invariants may notice the cause some steps earlier. */
+  readonly showsViolation: boolean;
   readonly passed: boolean;
   /** The statement that failed, and what was observed instead. It is empty if none has failed. */
   readonly failure: string;
@@ -40,8 +59,8 @@ export type ToWorker =
       readonly text: string;
       readonly ruleOff: boolean;
     }
-  /** Plays the lesson from `from` to `to`. If the simulation is already past `from`, it starts again. */
-  | { readonly type: 'play-to'; readonly from: LessonPosition; readonly to: LessonPosition }
+  /** Plays a step of the lesson. If the simulation is already past its beginning, it starts again. */
+  | { readonly type: 'play-step'; readonly step: LessonStep }
   | { readonly type: 'leave-lesson' }
   | { readonly type: 'request'; readonly id: number; readonly request: WorkerRequest };
 
@@ -50,6 +69,8 @@ export interface FrameMessage {
   readonly type: 'frame';
   readonly status: ClusterStatus;
   readonly moment: Moment;
+  /** Empty outside a lesson. */
+  readonly values: NodeValues;
   readonly lines: readonly FeedLine[];
   /** The user's latest requests, or null if they have not changed. */
   readonly calls: readonly CallStatus[] | null;

@@ -8,7 +8,7 @@ import { endOfPrefix, fromText } from '../data/bytes.js';
 import type { KeyStore } from '../data/key-store.js';
 import { assetUrl, isStandalone } from '../state/assets.js';
 import { translate } from '../texts/translations.js';
-import type { FromWorker, LessonPosition, ToWorker, WorkerRequest } from './messages.js';
+import type { FromWorker, LessonStep, ToWorker, WorkerRequest } from './messages.js';
 import type {
   ActionAnswer,
   DataFile,
@@ -75,8 +75,8 @@ export class PlaygroundSource implements Playable {
     this.#post({ type: 'step' });
   }
 
-  playTo(from: LessonPosition, to: LessonPosition): void {
-    this.#post({ type: 'play-to', from, to });
+  playStep(step: LessonStep): void {
+    this.#post({ type: 'play-step', step });
   }
 
   leaveLesson(): void {

@@ -11,7 +11,7 @@ import type {
   Script,
 } from '#simulator/playground/index.js';
 import type { KeyStore, Pair } from '../data/key-store.js';
-import type { LessonPosition, LessonStep } from './messages.js';
+import type { LessonStep, NodeValues } from './messages.js';
 
 /** Node ids begin at 1. */
 export const NO_NODE = 0;
@@ -21,6 +21,7 @@ export interface Frame {
   readonly status: ClusterStatus;
   /** The position in the playground's script (its recorded actions). Other sources have none. */
   readonly moment?: Moment;
+  readonly values?: NodeValues;
 }
 
 export interface ActionAnswer {
@@ -86,7 +87,7 @@ export interface Playable extends Source {
   play(speed: number): void;
   /** Runs only the next event. */
   step(): void;
-  playTo(from: LessonPosition, to: LessonPosition): void;
+  playStep(step: LessonStep): void;
   /** Lets the cluster run freely from here, without the rest of the lesson. */
   leaveLesson(): void;
   /** Discards everything after this moment, and continues from there. */

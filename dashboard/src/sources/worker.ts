@@ -13,12 +13,13 @@ import {
   type Script,
 } from '#simulator/playground/index.js';
 import { NO_LEASE, type Query, type RangeResult } from '../data/key-store.js';
-import { slowMotionFactor } from '../state/slow-motion.js';
+import { diagramFactor, slowMotionFactor } from '../state/slow-motion.js';
 import { recordLesson } from './lesson.js';
 import type {
   FrameMessage,
   FromWorker,
-  LessonPosition,
+  LessonStep,
+  NodeValues,
   ToWorker,
   WorkerRequest,
 } from './messages.js';
@@ -34,6 +35,7 @@ const ADVANCE_MS_MIN = 0.01;
 /** Loading a script (the recorded actions of a run) produces this many frames, so that the user can go back. */
 const PAST_FRAMES = 300;
 const CALLS_MAX = 30;
+const VALUES_MAX = 3;
 /** A lesson plays faster while no event of the feed is this near, because it only waits for a timer. */
 const QUIET_MS = 500;
 const WAITING_FACTOR = 4;
@@ -43,6 +45,7 @@ const NO_MOMENT: Moment = { events: -1, atMs: -1, actions: -1 };
 let playground: Playground | null = null;
 /** Replays the script of the open lesson. It is null outside a lesson. */
 let player: ScriptPlayer | null = null;
+let lessonStep: LessonStep | null = null;
 let lessonEventsMs: readonly number[] = [];
 /** Simulated ms per real ms. 0 pauses. */
 let speed = 0;
@@ -77,12 +80,18 @@ setInterval(() => {
 const untilNextEventMs = ({ nextMs, atMs }: Playground): number =>
   Math.max(ADVANCE_MS_MIN, nextMs - atMs);
 
+function speedFactor({ atMs, travelMs }: Playground): number {
+  if (player === null) return slowMotionFactor(speed, travelMs);
+  if (lessonStep?.picture.parts.includes('diagram') === true)
+    return diagramFactor(lessonStep, atMs);
+  const isWaiting = lessonEventsMs.every((eventMs) => Math.abs(eventMs - atMs) > QUIET_MS);
+  return isWaiting ? WAITING_FACTOR : slowMotionFactor(speed, travelMs);
+}
+
 /** Advances by `ms` of real time. It goes event by event, because each event can change the slow-motion factor. */
 function advanceRealTime(cluster: Playground, ms: number): void {
   for (let leftMs = ms * speed; leftMs > 0;) {
-    const isWaiting =
-      player !== null && lessonEventsMs.every((atMs) => Math.abs(atMs - cluster.atMs) > QUIET_MS);
-    const factor = isWaiting ? WAITING_FACTOR : slowMotionFactor(speed, cluster.travelMs);
+    const factor = speedFactor(cluster);
     const byMs = Math.min(leftMs * factor, untilNextEventMs(cluster));
     leftMs -= byMs / factor;
     if (player === null) cluster.advance(byMs);
@@ -106,8 +115,8 @@ function handleMessage(message: ToWorker): void {
       post({ type: 'lesson', steps });
       return;
     }
-    case 'play-to':
-      playTo(message.from, message.to);
+    case 'play-step':
+      playStep(message.step);
       return;
     case 'leave-lesson':
       player = null;
@@ -132,8 +141,10 @@ function handleMessage(message: ToWorker): void {
   }
 }
 
-/** Jumps to `from`, and lets the timer play until `to`. A simulation cannot run backwards, so it may restart. */
-function playTo(from: LessonPosition, to: LessonPosition): void {
+/** Jumps to the step, and lets the timer play it. A simulation cannot run backwards, so it may restart. */
+function playStep(step: LessonStep): void {
+  const { began: from, ended: to } = step;
+  lessonStep = step;
   if (player === null || playground === null) return;
   const { atMs, actions } = playground.moment;
   if (atMs > from.atMs || actions > from.actions) {
@@ -195,7 +206,19 @@ function takeFrame(): readonly FrameMessage[] {
   const fingerprint = latestCalls.map(({ call, outcome }) => `${call}${outcome}`).join();
   const changedCalls = fingerprint === sentCallsFingerprint ? null : latestCalls;
   sentCallsFingerprint = fingerprint;
-  return [{ type: 'frame', status: playground.status(), moment, lines, calls: changedCalls }];
+  const values = player === null ? {} : readValues(playground);
+  return [
+    { type: 'frame', status: playground.status(), moment, values, lines, calls: changedCalls },
+  ];
+}
+
+function readValues(cluster: Playground): NodeValues {
+  return Object.fromEntries(
+    [...cluster.names()].map(([node, name]) => [
+      name,
+      cluster.keys(node, VALUES_MAX).map(({ key, value }) => `${key}=${value}`),
+    ]),
+  );
 }
 
 function answer(id: number, request: WorkerRequest): void {

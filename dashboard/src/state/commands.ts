@@ -77,8 +77,9 @@ const events: SourceEvents = {
     void openLive();
   },
   lesson(steps) {
-    if (lesson.value !== null) lesson.value = { ...lesson.value, steps };
-    playStep(0);
+    if (lesson.value === null) return;
+    lesson.value = { ...lesson.value, steps };
+    playStep(lesson.value.stepIndex);
   },
   stepEnded() {
     playback.value = { ...playback.value, isPlaying: false };
@@ -88,20 +89,28 @@ const events: SourceEvents = {
 /** Plays one step of the lesson from its beginning. */
 export function playStep(stepIndex: number): void {
   const current = lesson.value;
-  const step = current?.steps[stepIndex];
-  if (current === null || step === undefined) return;
+  if (current === null) return;
   lesson.value = { ...current, stepIndex };
-  currentPlayground()?.playTo(step.began, step.ended);
+  const step = current.steps[stepIndex];
+  // While the worker still runs the lesson, there are no steps. The chosen one plays when they arrive.
+  if (step === undefined) return;
+  currentPlayground()?.playStep(step);
   setPlayback(toPresent(playback.value, true));
 }
 
 /** Opens a lesson. If it is about a Raft rule, it starts with that rule off by default, to show what goes wrong. */
-export function startLesson(definition: LessonSource, ruleOff = definition.rule !== null): void {
+export function startLesson(
+  definition: LessonSource,
+  ruleOff = definition.rule !== null,
+  stepIndex = 0,
+): void {
   const { name, text } = definition;
   batch(() => {
-    openPlayground({ lesson: { name, text, ruleOff } });
-    // No step is current (-1) until the worker has run the lesson and reported its steps.
-    lesson.value = { definition, ruleOff, steps: [], stepIndex: -1 };
+    if (lesson.value?.definition !== definition || lesson.value.ruleOff !== ruleOff) {
+      openPlayground({ lesson: { name, text, ruleOff } });
+      lesson.value = { definition, ruleOff, steps: [], stepIndex };
+    }
+    playStep(stepIndex);
     selectedNode.value = NO_NODE;
     view.value = 'cluster';
   });

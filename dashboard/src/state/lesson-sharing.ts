@@ -1,32 +1,90 @@
-/** Opens a lesson from a user's file or from a shared link, and creates such links. */
+/**
+ * Gives each step of a lesson an address, such as `#lesson=figure-8&step=3&rule=on&lang=es`, so that reload, Back and a
+ * shared link work. `lesson` is the name of a built-in lesson, or the encoded file of a user. `#lessons` is the list.
+ */
+import { batch, computed } from '@preact/signals';
+import { LANGUAGES } from '#simulator/scenarios/index.js';
 import { errorMessage } from '../sources/messages.js';
-import { t } from '../texts/translations.js';
+import { language, t } from '../texts/translations.js';
 import { dashboardUrl, startLesson } from './commands.js';
-import { addLesson, lessons, loadLessons, type LessonSource } from './lessons.js';
+import {
+  addLesson,
+  findBuiltIn,
+  lastStepIndex,
+  lessons,
+  loadLessons,
+  type LessonSource,
+} from './lessons.js';
 import { decodeText, encodeText } from './link.js';
-import { showToast } from './store.js';
+import { lesson, showToast, view } from './store.js';
 
-export function openLessonFile(name: string, content: string): void {
+/** The address of what is shown, from its `#` on. It is empty outside the lessons. */
+export const lessonAddress = computed(() => {
+  if (view.value === 'lessons') return `#lessons&lang=${language.value}`;
+  if (lesson.value === null || view.value !== 'cluster') return '';
+  const { definition, stepIndex, ruleOff } = lesson.value;
+  const rule = definition.rule !== null && !ruleOff ? '&rule=on' : '';
+  return `#lesson=${definition.link ?? definition.name}&step=${stepIndex + 1}${rule}&lang=${language.value}`;
+});
+
+/** True while the dashboard follows the browser's address. A new entry in the history would then defeat Back. */
+let isFollowing = false;
+
+export function followAddress(change: () => void): void {
+  isFollowing = true;
   try {
-    startLesson(addLesson(name, content));
+    batch(change);
+  } finally {
+    isFollowing = false;
+  }
+}
+
+/** Adds an entry to the browser's history for each step that the user goes to. */
+export function recordLessonHistory(): void {
+  // A subscription also reports the current value, which must not replace the address that the user has opened.
+  followAddress(() =>
+    lessonAddress.subscribe((address) => {
+      if (!isFollowing) history.pushState(null, '', dashboardUrl() + address);
+    }),
+  );
+}
+
+export async function openLessonFile(name: string, content: string): Promise<void> {
+  const added = tryToAdd(name, content, await encodeText(content));
+  if (added !== undefined) startLesson(added);
+}
+
+/** Opens the step of an address. Without a valid lesson, it opens the list. */
+export async function openLessonAddress(parameters: URLSearchParams): Promise<void> {
+  const link = parameters.get('lesson');
+  const definition = link === null ? undefined : await findLinked(link);
+  followAddress(() => {
+    language.value = LANGUAGES.find((each) => each === parameters.get('lang')) ?? language.value;
+    if (definition === undefined) {
+      view.value = 'lessons';
+      return;
+    }
+    const step = Math.max(1, Math.trunc(Number(parameters.get('step'))) || 1);
+    const ruleOff = definition.rule !== null && parameters.get('rule') !== 'on';
+    startLesson(definition, ruleOff, Math.min(step - 1, lastStepIndex(definition)));
+  });
+}
+
+async function findLinked(link: string): Promise<LessonSource | undefined> {
+  await loadLessons();
+  const known = findBuiltIn(link) ?? lessons.value.find((each) => each.link === link);
+  if (known !== undefined) return known;
+  const content = await decodeText(link).catch(() => null);
+  if (content !== null) return tryToAdd('lesson', content, link);
+  showToast(t('this link contains no lesson'));
+  return undefined;
+}
+
+function tryToAdd(name: string, content: string, link: string): LessonSource | undefined {
+  try {
+    return addLesson(name, content, link);
   } catch (error) {
     showToast(errorMessage(error));
+    return undefined;
   }
-}
-
-/** Opens the value of `#lesson=` in a URL: the name of a built-in lesson, or the encoded text of another one. */
-export async function openLessonLink(link: string): Promise<void> {
-  await loadLessons();
-  const builtIn = lessons.value.find(({ name }) => name === link);
-  if (builtIn !== undefined) {
-    startLesson(builtIn);
-    return;
-  }
-  const content = await decodeText(link).catch(() => null);
-  if (content === null) showToast(t('this link contains no lesson'));
-  else openLessonFile('lesson', content);
-}
-
-export async function lessonUrl({ name, file }: LessonSource): Promise<string> {
-  return `${dashboardUrl()}#lesson=${file === undefined ? name : await encodeText(file)}`;
 }

@@ -27,8 +27,8 @@ export interface LessonSource {
   /** The deliberately wrong rule that the lesson demonstrates, or null. */
   readonly rule: { readonly name: string; readonly thenOn: boolean } | null;
   readonly texts: Readonly<Record<Language, LessonTexts>>;
-  /** The text of the user's file; absent for a built-in lesson. */
-  readonly file?: string;
+  /** The user's file, encoded for an address; absent for a built-in lesson. */
+  readonly link?: string;
 }
 
 export const lessons = signal<readonly LessonSource[]>([]);
@@ -47,7 +47,7 @@ async function load(): Promise<void> {
 }
 
 /** Adds a lesson from a file. Throws an Error that explains what is wrong with it. */
-export function addLesson(name: string, file: string): LessonSource {
+export function addLesson(name: string, file: string, link: string): LessonSource {
   const { scenario, texts } = splitLesson(file);
   const { title, about, steps } =
     texts === null ? { title: name, about: '', steps: new Map() } : parseTexts(name, texts);
@@ -56,10 +56,21 @@ export function addLesson(name: string, file: string): LessonSource {
   const added = {
     name,
     text: scenario,
-    file,
+    link,
     rule,
     texts: { en: userTexts, es: userTexts, fr: userTexts },
   };
-  lessons.value = [...lessons.value.filter((each) => each.name !== name), added];
+  lessons.value = [
+    ...lessons.value.filter((each) => each.name !== name || each.link === undefined),
+    added,
+  ];
   return added;
 }
+
+export const findBuiltIn = (name: string | undefined): LessonSource | undefined =>
+  lessons.value.find((each) => each.name === name && each.link === undefined);
+
+/** The index of the last step that the dashboard shows. */
+export const lastStepIndex = ({ name, text }: LessonSource): number =>
+  parseScenario(name, text).steps.filter(({ picture }) => !picture.parts.includes('nothing'))
+    .length - 1;

@@ -3,11 +3,11 @@
  * to a server. That part may contain a shared playground, a lesson, or the dashboard's token.
  */
 import { isStandalone } from './assets.js';
-import { detectLiveCluster, openLive, openPlayground, saveToken } from './commands.js';
-import { openLessonLink } from './lesson-sharing.js';
+import { detectLiveCluster, leaveLesson, openLive, openPlayground, saveToken } from './commands.js';
+import { followAddress, lessonAddress, openLessonAddress } from './lesson-sharing.js';
 import { decompressLink } from './link.js';
 import { setPlayback } from './playback.js';
-import { playback, STANDARD_START } from './store.js';
+import { lesson, playback, STANDARD_START, view } from './store.js';
 
 /**
  * `#s=` opens a playground at a certain moment, and `#lesson=` a lesson. Otherwise this opens the running cluster, or
@@ -15,26 +15,37 @@ import { playback, STANDARD_START } from './store.js';
  */
 export async function openFromUrl(): Promise<void> {
   const parameters = new URLSearchParams(location.hash.slice(1));
-  const [script, lesson] = [parameters.get('s'), parameters.get('lesson')];
+  const script = parameters.get('s');
   takeToken(parameters.get('token'));
-  if (script === null && lesson === null) {
+  if (isAboutLessons(parameters)) await openLessonAddress(parameters);
+  if (script === null && (lesson.value === null || !parameters.has('lesson'))) {
     if (isStandalone || !(await openLive())) openPlayground({ start: STANDARD_START });
     return;
   }
   detectLiveCluster();
-  if (lesson !== null) {
-    await openLessonLink(lesson);
-    return;
-  }
+  if (script === null) return;
   // If the link is damaged, the error text takes its place. The worker then reports an invalid link.
-  openPlayground({ link: await decompressLink(script ?? '').catch(String) });
+  openPlayground({ link: await decompressLink(script).catch(String) });
   setPlayback({ ...playback.value, isPlaying: false });
 }
 
-/** A browser does not reload the page if the user only adds `#token=` to its address. */
-export function watchUrlForToken(): void {
+const isAboutLessons = (parameters: URLSearchParams): boolean =>
+  parameters.has('lesson') || parameters.has('lessons');
+
+/** A browser does not reload the page if only the part after `#` changes: by Back, by Forward, or by the user's hand. */
+export function watchUrl(): void {
   addEventListener('hashchange', () => {
-    if (new URLSearchParams(location.hash.slice(1)).has('token')) void openFromUrl();
+    const parameters = new URLSearchParams(location.hash.slice(1));
+    if (isAboutLessons(parameters)) {
+      void openLessonAddress(parameters);
+      return;
+    }
+    const wasInLesson = lesson.value !== null;
+    followAddress(() => {
+      if (lessonAddress.value !== '') view.value = 'cluster';
+      leaveLesson();
+    });
+    if (wasInLesson || parameters.has('token')) void openFromUrl();
   });
 }
 

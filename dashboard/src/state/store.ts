@@ -64,7 +64,7 @@ export interface OpenLesson {
   readonly ruleOff: boolean;
   /** Empty until the scenario has run. */
   readonly steps: readonly LessonStep[];
-  /** The index of the current step, or -1 before the first. */
+  /** The index of the current step, from 0. */
   readonly stepIndex: number;
 }
 

@@ -12,7 +12,7 @@ import {
 
 const check = (title: string, ...steps: Step[]): Check => ({
   title,
-  settings: cluster(3),
+  settings: `${cluster(3)}; draw no-ops`,
   steps: [ADA_LEADS, ...steps],
 });
 
@@ -140,7 +140,7 @@ export const COMMIT: readonly Check[] = [
   {
     title: 'Figure 8 of the paper, with three nodes',
     // In a batch, the first entry of term 3 would arrive together with the old entry.
-    settings: `${cluster(3)}; batches off`,
+    settings: `${cluster(3)}; batches off; draw no-ops`,
     steps: [
       ADA_LEADS,
       adaIsCutOff(1),

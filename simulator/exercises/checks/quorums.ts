@@ -56,7 +56,7 @@ function smallestMajority(size: number): Check {
 function twoCandidates(first: string, second: string, voter: string): Check {
   return {
     title: `${capitalize(first)} and ${second} ask for the same vote`,
-    settings: cluster(3),
+    settings: `${cluster(3)}; draw votes`,
     steps: [
       {
         story: `${capitalize(first)} and ${second} cannot reach each other. Both campaign in term 1, and ask ${voter}.`,

@@ -35,7 +35,7 @@ function readInTurn(story: string, run: string, readers: readonly string[]): Ste
 export const ROUND_ROBIN: readonly Check[] = [
   {
     title: 'Followers fail and return',
-    settings: cluster(5),
+    settings: `${cluster(5)}; draw proxy`,
     steps: [
       ADA_LEADS,
       readInTurn('All nodes are healthy.', '', ['bob', 'cy', 'dan', 'eve']),
@@ -61,7 +61,7 @@ function findErrors(playground: Playground): string | null {
 /** The first write opens the session of the proxy's client. */
 const check = (title: string, ...steps: Step[]): Check => ({
   title,
-  settings: cluster(3),
+  settings: `${cluster(3)}; draw proxy`,
   steps: [{ ...ADA_LEADS, run: `${elect('ada')}; set x 1; until converged` }, ...steps],
 });
 

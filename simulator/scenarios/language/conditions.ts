@@ -2,6 +2,7 @@
  * Parses the conditions of the statements `until` and `expect`, and the expected outcomes of calls. parser.ts has
  * the grammar. Each function reads from a `Line`, and throws a `ScenarioError` at the first wrong word.
  */
+import { MESSAGE_KINDS } from '../../playground/index.js';
 import { INTEGER_MAX, type Line, type Names } from './line.js';
 import { ROLES, type Condition, type Outcome } from './syntax.js';
 
@@ -82,6 +83,10 @@ const PARSERS: Readonly<Record<string, Parser>> = {
     const property =
       line.isAtEnd || ['within', 'for'].includes(line.next ?? '') ? null : line.text('a property');
     return { type: 'broken', property };
+  },
+  sending: (line, names) => {
+    const node = line.node(names);
+    return { type: 'sending', node, kind: line.oneOf(MESSAGE_KINDS, 'a message') };
   },
   sound: () => ({ type: 'sound' }),
 };

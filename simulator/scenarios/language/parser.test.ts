@@ -133,3 +133,33 @@ describe('an error has its line, its column and what was expected', () => {
     expect(problem.message).toContain(`t.scenario:${line}:${column}: expected ${expected}`);
   });
 });
+
+describe('the picture', () => {
+  test('of a step adds to that of the header, and does not reach the next step', () => {
+    const text = `draw logs\n${HEAD} draw votes\n arrows copy to bob, stored\n mark ada entry, client\n wait 1s\nstep two\n wait 1s`;
+    expect(parseScenario('t', text).steps.map(({ picture }) => picture)).toEqual([
+      {
+        parts: ['logs', 'votes'],
+        arrows: [
+          { kind: 'copy', to: 'bob' },
+          { kind: 'stored', to: null },
+        ],
+        marks: [
+          { box: 'ada', row: 'entry' },
+          { box: 'client', row: null },
+        ],
+      },
+      { parts: ['logs'], arrows: [], marks: [] },
+    ]);
+  });
+
+  test.each([
+    [`${HEAD} draw cats`, 'a part of the picture'],
+    [`${HEAD} arrows letter`, 'a message'],
+    [`${HEAD} mark dan`, 'a box'],
+    [`${HEAD} draw nothing\n wait 1s`, 'a step without "draw nothing"'],
+    ['cluster ada, bob, cy, dan\ndraw diagram\nstep one\n wait 1s', 'at most 3 nodes'],
+  ])('%j is refused', (text, expected) => {
+    expect(problemOf(text).message).toContain(expected);
+  });
+});

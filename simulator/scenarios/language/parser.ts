@@ -6,7 +6,7 @@
  * A DURATION is written as `300 ms`, `10s` or `2 min`.
  *
  * ```
- * scenario   = setting+ step+
+ * scenario   = ( setting | picture )+ step+
  * setting    = "cluster" node [DURATION] { "," node [DURATION] }     ada, bob, cy, dan, eve, fay, gus, in this order;
  *                                                                    with a duration: a fixed election timeout
  *            | "rule" NAME "off" [ "then" "on" ]
@@ -15,7 +15,9 @@
  *            | "timeout" "auto"                                      timeouts adapt to the network; default: 1 to 2 s
  *            | "links" DURATION | "disks" DURATION                   how long they take: simulator only
  *            | "batches" "off"                                       one entry per message: simulator only
- * step       = "step" ID { [ "off:" | "on:" ] statement }
+ * step       = "step" ID { [ "off:" | "on:" ] statement | picture }
+ * picture    = "draw" PART { "," PART } | "arrows" arrow { "," arrow } | "mark" BOX [ROW] { "," BOX [ROW] }
+ * arrow      = MESSAGE [ "to" node ]
  * statement  = call | fault | link | time
  * call       = ( "set" KEY VALUE | "get" KEY | "delete" KEY )
  *              { "via" ("proxy" | NODE) | "stale" | "once" | "as" NAME | "within" DURATION | "expect" outcome }
@@ -34,13 +36,14 @@
  *            | "logs" NODE NODE ( "equal" | "differ" ) | "uncommitted" NODE | "snapshot" NODE | "files" "equal"
  *            | "version" NODE KEY N | "reported" NODE TEXT | "call" NAME outcome | "broken" [TEXT] | "sound"
  *            | "timeout" NODE ( "below" | "above" ) DURATION            how long it waits for a silent leader
+ *            | "sending" NODE MESSAGE                                its message is in flight
  * NODE       = a node's name | a NAME | "leader"                     the current leader
  * ```
  *
  * - A `set` or `delete` without `expect` must succeed. With only `as`, it is sent, and `until call NAME done` checks it later.
  * - `rule NAME off` names a mutant (simulator/mutants). `off then on` runs the steps twice.
  * - `once` sends a write without a session. `broken` and `sound` check the simulator's invariants.
- * - `rule`, `once`, `broken`, `sound` and `lose-power` work only in the simulator.
+ * - `rule`, `once`, `broken`, `sound`, `sending` and `lose-power` work only in the simulator.
  * - `new leader` is a leader in a higher term than all leaders of earlier statements.
  * - `reported` searches the messages of a node.
  * - `logs` compares entries, and `files equal` the newest snapshots. Both read disks, which are slightly behind the
@@ -48,15 +51,17 @@
  */
 import { Header } from './header.js';
 import { Line, type Names } from './line.js';
+import { checkPictures, EMPTY_PICTURE, extendPicture } from './picture.js';
 import { ScenarioError } from './scenario-error.js';
 import { parseCommand } from './statements.js';
-import type { Scenario, Statement, Step } from './syntax.js';
+import type { Picture, Scenario, Statement, Step } from './syntax.js';
 import { splitWords } from './tokenizer.js';
 
 const STEP_ID = /^[a-z][a-z0-9-]*$/;
 
 interface OpenStep extends Step {
   readonly statements: Statement[];
+  picture: Picture;
 }
 
 /** `name` is the file name without its extension. Throws a `ScenarioError` for the first error. */
@@ -65,6 +70,7 @@ export function parseScenario(name: string, text: string): Scenario {
   const header = new Header();
   const steps: OpenStep[] = [];
   let names: Names = { nodes: [], leaders: new Set(), calls: new Set() };
+  const allSteps = { picture: EMPTY_PICTURE };
   const lines = text.split(/\r?\n/);
   for (const [i, source] of lines.entries()) {
     const line = createLine(file, i + 1, source);
@@ -72,11 +78,14 @@ export function parseScenario(name: string, text: string): Scenario {
     if (line.next === 'step') {
       if (header.cluster === null) throw line.problem('"cluster" before the first step');
       names = { ...names, nodes: header.cluster.names };
-      steps.push(parseStep(line, steps));
+      steps.push(parseStep(line, steps, allSteps.picture));
       continue;
     }
     const step = steps.at(-1);
-    if (step === undefined) header.read(line);
+    const scope = step ?? allSteps;
+    const picture = extendPicture(scope.picture, line, header.cluster?.names ?? []);
+    if (picture !== null) scope.picture = picture;
+    else if (step === undefined) header.read(line);
     else step.statements.push(parseStatement(line, names, header, source));
   }
   return finishScenario(name, header, steps, lines.length);
@@ -86,7 +95,7 @@ function createLine(file: string, number: number, source: string): Line {
   return new Line(file, number, splitWords(file, number, source), source.trimEnd().length + 1);
 }
 
-function parseStep(line: Line, earlier: readonly Step[]): OpenStep {
+function parseStep(line: Line, earlier: readonly Step[], picture: Picture): OpenStep {
   line.expect('step');
   const { next } = line;
   if (next === null || !STEP_ID.test(next)) {
@@ -95,7 +104,7 @@ function parseStep(line: Line, earlier: readonly Step[]): OpenStep {
   if (earlier.some(({ id }) => id === next)) throw line.problem('an id that no other step has');
   line.text('an id');
   line.expectEnd();
-  return { id: next, line: line.number, statements: [] };
+  return { id: next, line: line.number, statements: [], picture };
 }
 
 /** A statement may begin with the guard `off:` or `on:`, which limits it to one of the scenario's two runs. */
@@ -132,5 +141,6 @@ function finishScenario(
   if (empty !== undefined) {
     throw new ScenarioError(file, empty.line + 1, 1, 'a statement of the step', 'nothing');
   }
+  checkPictures(file, steps, cluster.names.length);
   return { name, cluster, settings, rule, steps };
 }

@@ -2,6 +2,7 @@
  * The syntax tree of a scenario, which the parser builds and the runner executes. parser.ts has the grammar.
  * Durations are in milliseconds, and lines count from 1. A setting that is null has its default.
  */
+import type { MessageKind } from '../../playground/index.js';
 
 /** A node: its name, a name that was defined with `as`, or `leader` for the current leader. */
 export type NodeName = string;
@@ -138,6 +139,8 @@ export type Condition =
   | { readonly type: 'call'; readonly call: string; readonly outcome: Outcome }
   /** The named invariant is violated, or any if `property` is null. Only the playground checks invariants. */
   | { readonly type: 'broken'; readonly property: string | null }
+  /** A message of this kind from this node is in flight. Only the playground knows single messages. */
+  | { readonly type: 'sending'; readonly node: NodeName; readonly kind: MessageKind }
   /** All invariants hold. */
   | { readonly type: 'sound' };
 
@@ -175,11 +178,45 @@ export interface Statement {
   readonly command: Command;
 }
 
+/** What a picture can have besides the nodes. docs/teaching.md explains each part. */
+export const PARTS = [
+  'proxy',
+  'logs',
+  'no-ops',
+  'votes',
+  'revisions',
+  'diagram',
+  'client',
+  'values',
+  'roles',
+  'terms',
+  'timers',
+  'leader',
+  'health',
+  'queue',
+  'controls',
+  'nothing',
+] as const;
+export type Part = (typeof PARTS)[number];
+
+/** The rows of a diagram's box that a step can mark. `entry` is the newest entry of a log. */
+export const ROWS = ['role', 'value', 'term', 'vote', 'timer', 'entry', 'queue'] as const;
+
+export interface Picture {
+  readonly parts: readonly Part[];
+  /** The messages that a diagram draws. `to` is their receiver, or null for any. */
+  readonly arrows: readonly { readonly kind: MessageKind; readonly to: string | null }[];
+  /** What the caption means: a node, `leader`, `client` or `proxy`, and one of its rows or null for all of it. */
+  readonly marks: readonly { readonly box: string; readonly row: (typeof ROWS)[number] | null }[];
+}
+
 export interface Step {
   /** Unique within the scenario. It connects the step with its texts. */
   readonly id: string;
   readonly line: number;
   readonly statements: readonly Statement[];
+  /** Includes what the header draws in all steps. */
+  readonly picture: Picture;
 }
 
 export interface Scenario {

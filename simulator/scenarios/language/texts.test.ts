@@ -13,6 +13,11 @@ describe('the texts of a scenario', () => {
     });
   });
 
+  test('may give a step only one sentence', () => {
+    const { steps } = parseTexts('t.md', '# T\nAbout.\n## one: Ada crashes.');
+    expect(steps.get('one')).toEqual({ title: 'Ada crashes.', happens: '', proves: '' });
+  });
+
   test('may have a conclusion for each run', () => {
     const text = `${WHOLE}## two: Second\nMore.\n> off: It is\n> lost.\n> on: It stays.`;
     const steps = [...parseTexts('t.md', text).steps.values()];
@@ -26,8 +31,6 @@ describe('the texts of a scenario', () => {
     ['# Title\n', 't.md:2:1: expected what the scenario is about'],
     ['# Title\nAbout.\n## one\n', 't.md:3:1: expected a step, once'],
     [`${WHOLE}## one: Again\n`, 'expected a step, once'],
-    ['# T\nAbout.\n## one: First\n> Proof.', 'expected what happens in step one'],
-    ['# T\nAbout.\n## one: First\nIt happens.', 'expected what step one proves'],
   ])('%j is refused', (text, message) => {
     expect(() => parseTexts('t.md', text)).toThrow(message);
   });

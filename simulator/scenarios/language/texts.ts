@@ -8,6 +8,7 @@
  *     What happens.
  *     > What it proves.
  *
+ * Only the title of a step is required. In the course, it is the step's one sentence.
  * If the result depends on the scenario's rule, the step has two conclusions: `> off: ...` and `> on: ...`.
  */
 import { ScenarioError } from './scenario-error.js';
@@ -55,9 +56,7 @@ export function parseTexts(file: string, text: string): ScenarioTexts {
     steps.set(id, section);
   }
   for (const [id, step] of steps) {
-    const { happens, proves } = step;
-    if (happens === '') throw createError(file, lines.length, `what happens in step ${id}`, '');
-    if (proves === '') throw createError(file, lines.length, `what step ${id} proves: "> ..."`, '');
+    const { proves } = step;
     if (!/^(?:off|on): /.test(proves)) continue;
     const [, off, on] = /^off: (.+?) on: (.+)$/.exec(proves) ?? [];
     if (off === undefined || on === undefined) {

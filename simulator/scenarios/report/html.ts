@@ -53,11 +53,13 @@ function renderRun(run: ScenarioRunRecord, { texts, runs }: Report, labels: Labe
     `<figure>${drawTimeline(run, labels)}<figcaption>${escapeHtml(labels.legend)}</figcaption></figure>`,
     ...run.steps.map((step, i) => {
       const stepTexts = texts.steps.get(step.id);
+      const conclusion = conclusionOf(stepTexts, run.ruleOff !== null);
       return [
         `<h3>${i + 1}. ${escapeHtml(stepTexts?.title ?? step.id)} ` +
           `<span class="${step.passed ? 'good' : 'bad'}">${step.passed ? labels.passed : labels.failed}</span></h3>`,
         `<p>${escapeHtml(stepTexts?.happens ?? '')}</p>`,
-        `<blockquote>${escapeHtml(labels.proves)}: ${escapeHtml(conclusionOf(stepTexts, run.ruleOff !== null))}</blockquote>`,
+        conclusion &&
+          `<blockquote>${escapeHtml(labels.proves)}: ${escapeHtml(conclusion)}</blockquote>`,
         renderTable(step, labels),
         renderEvents(step, labels),
       ].join('\n');

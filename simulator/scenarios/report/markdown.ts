@@ -42,14 +42,16 @@ function renderRun(
     `## ${formatRunTitle(run, labels, runs.length === 1)}`,
     ...run.steps.flatMap((step, i) => {
       const stepTexts = texts.steps.get(step.id);
+      const conclusion = conclusionOf(stepTexts, run.ruleOff !== null);
+      const paragraphs = [
+        stepTexts?.happens ?? '',
+        conclusion && `> ${labels.proves}: ${conclusion}`,
+      ];
       return [
         '',
         `### ${i + 1}. ${stepTexts?.title ?? step.id} — ${step.passed ? labels.passed : labels.failed}`,
         '',
-        stepTexts?.happens ?? '',
-        '',
-        `> ${labels.proves}: ${conclusionOf(stepTexts, run.ruleOff !== null)}`,
-        '',
+        ...paragraphs.flatMap((text) => (text === '' ? [] : [text, ''])),
         ...renderTable(step, labels),
         ...renderEvents(step, labels),
       ];

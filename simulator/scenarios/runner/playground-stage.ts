@@ -153,7 +153,12 @@ function toStart(world: WorldSpec): Start {
 
 function toView(playground: Playground): View {
   const { atMs, members } = playground.status(0);
-  return { atMs, nodes: members.map(toNodeView), broken: playground.broken().join('; ') };
+  return {
+    atMs,
+    nodes: members.map(toNodeView),
+    broken: playground.broken().join('; '),
+    messages: playground.messages(),
+  };
 }
 
 function toNodeView({ node, name, state, status, seenMsAgo }: MemberStatus): NodeView {

@@ -20,6 +20,6 @@ function needsSimulator({ command }: Statement): boolean {
   if (command.type === 'node') return command.verb === 'lose-power';
   const condition =
     command.type === 'until' || command.type === 'expect' ? command.condition : null;
-  // The invariants of real processes are not checked, so these two conditions would be meaningless.
-  return condition?.type === 'broken' || condition?.type === 'sound';
+  // Real processes report neither invariants nor single messages.
+  return condition !== null && ['broken', 'sound', 'sending'].includes(condition.type);
 }

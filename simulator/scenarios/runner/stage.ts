@@ -87,6 +87,8 @@ export interface View {
   readonly nodes: readonly NodeView[];
   /** Describes the violated invariants. It is empty if all hold, or if the stage does not check them. */
   readonly broken: string;
+  /** The messages in flight, with the names of their senders. Real processes do not report them. */
+  readonly messages?: readonly { readonly kind: string; readonly from: string }[];
 }
 
 export type CallView =

@@ -64,7 +64,7 @@ export function checkView(condition: ViewCondition, view: View, resolver: NameRe
 
 type NodeCondition = Extract<
   ViewCondition,
-  { readonly type: 'role' | 'term' | 'timeout' | 'state' | 'snapshot' | 'uncommitted' }
+  { readonly type: 'role' | 'term' | 'timeout' | 'state' | 'snapshot' | 'uncommitted' | 'sending' }
 >;
 
 function checkNode(condition: NodeCondition, view: View, resolver: NameResolver): Verdict {
@@ -78,6 +78,15 @@ function checkNode(condition: NodeCondition, view: View, resolver: NameResolver)
         up && (role === condition.role) !== condition.not,
         `${name} is ${up ? role : state}`,
       );
+    case 'sending': {
+      const kinds = (view.messages ?? [])
+        .filter(({ from }) => from === name)
+        .map(({ kind }) => kind);
+      return verdict(
+        kinds.includes(condition.kind),
+        `${name} is sending: ${kinds.join(', ') || 'nothing'}`,
+      );
+    }
     case 'term':
       return verdict(term === condition.term, `${name} is in term ${term}`);
     case 'timeout':

@@ -8,7 +8,10 @@ export function formatList(lessons: readonly Lesson[], language: Language): read
     const stages = whySimulatorOnly(scenario) === null ? 'processes, simulator' : 'simulator';
     return [
       `${scenario.name}  (${stages}): ${title}`,
-      ...scenario.steps.map(({ id }) => `    ${id}: ${steps.get(id)?.proves ?? ''}`),
+      ...scenario.steps.map(({ id }) => {
+        const { proves = '', title = '' } = steps.get(id) ?? {};
+        return `    ${id}: ${proves || title}`;
+      }),
       '',
     ];
   });

@@ -31,7 +31,7 @@ export class Narrator implements RunObserver {
     const stepTexts = this.texts.steps.get(id);
     this.print('');
     this.print(`${this.#stepNumber}/${this.steps}  ${stepTexts?.title ?? id}`);
-    this.print(`     ${stepTexts?.happens ?? ''}`);
+    if (stepTexts && stepTexts.happens !== '') this.print(`     ${stepTexts.happens}`);
   }
 
   statementDone(record: StatementRecord): void {
@@ -47,9 +47,7 @@ export class Narrator implements RunObserver {
     for (const { atMs, name, text } of nodeEvents) {
       this.print(`     ${formatDuration(atMs).padStart(8)}  ${name.padEnd(4)} | ${text}`);
     }
-    if (passed)
-      this.print(
-        `     = ${this.labels.proves}: ${conclusionOf(this.texts.steps.get(id), this.ruleOff)}`,
-      );
+    const conclusion = conclusionOf(this.texts.steps.get(id), this.ruleOff);
+    if (passed && conclusion !== '') this.print(`     = ${this.labels.proves}: ${conclusion}`);
   }
 }

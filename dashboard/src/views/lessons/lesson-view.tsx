@@ -3,20 +3,20 @@
  * The caption says what happens. When the step has played, it adds what that proves.
  */
 import { isRecording } from '#simulator/exercises/recording.js';
-import { conclusionOf } from '#simulator/scenarios/index.js';
-import { leaveLesson, playStep, startLesson } from '../../state/commands.js';
-import { lessonUrl } from '../../state/lesson-sharing.js';
-import { findTopics } from '../../state/lesson-topics.js';
-import type { LessonSource } from '../../state/lessons.js';
+import { conclusionOf, COURSE } from '#simulator/scenarios/index.js';
+import { dashboardUrl, leaveLesson, playStep, startLesson } from '../../state/commands.js';
+import { goBackward, goForward } from '../../state/lesson-navigation.js';
+import { lessonAddress } from '../../state/lesson-sharing.js';
 import { togglePlay } from '../../state/playback.js';
 import { frame, isPlaying, showToast, view, type OpenLesson } from '../../state/store.js';
 import { language, t } from '../../texts/translations.js';
 import { copyLink } from '../sharing.js';
 import { IconButton } from '../widgets/icon.js';
+import { Diagram } from './diagram/diagram.js';
 import { Scene } from './scene.js';
 
-async function share(shared: LessonSource): Promise<void> {
-  await copyLink(await lessonUrl(shared));
+async function share(): Promise<void> {
+  await copyLink(dashboardUrl() + lessonAddress.value);
   showToast(t('the link to this lesson is copied'));
 }
 
@@ -29,21 +29,31 @@ export function LessonView({ lesson }: { lesson: OpenLesson }) {
   const { definition, steps, stepIndex } = lesson;
   const { title, about } = definition.texts[language.value];
   const [step, status] = [steps[stepIndex], frame.value?.status];
+  const isDiagram = step?.picture.parts.includes('diagram') === true;
+  const Picture = isDiagram ? Diagram : Scene;
+  const number = definition.link === undefined ? COURSE.indexOf(definition.name) + 1 : 0;
   return (
-    <main class="lesson">
+    <main class={isDiagram ? 'lesson with-diagram' : 'lesson'} data-ended={hasStepEnded(lesson)}>
       <div class="lesson-title">
         <IconButton name="list" label={t('Lessons')} onClick={() => (view.value = 'lessons')} />
-        <h1>{title}</h1>
-        <IconButton
-          name="link"
-          label={t('link to this lesson')}
-          onClick={() => void share(definition)}
-        />
+        <h1>
+          {number > 0 && (
+            <span class="quiet">
+              {t('Lesson {number} of {count}', { number, count: COURSE.length })} ·{' '}
+            </span>
+          )}
+          {title}
+        </h1>
+        <IconButton name="link" label={t('link to this lesson')} onClick={() => void share()} />
         <IconButton name="close" label={t('leave the lesson')} onClick={leaveLesson} />
       </div>
-      <p class={stepIndex <= 0 && definition.rule !== null ? 'about needed' : 'about'}>{about}</p>
+      {step && !isDiagram && (
+        <p class={stepIndex === 0 && definition.rule !== null ? 'about needed' : 'about'}>
+          {about}
+        </p>
+      )}
       {step && status ? (
-        <Scene status={status} step={step} topics={findTopics(definition, step.id)} />
+        <Picture status={status} step={step} />
       ) : (
         <p class="empty">{t('loading …')}</p>
       )}
@@ -60,7 +70,10 @@ function Caption({ lesson }: { lesson: OpenLesson }) {
   const texts = definition.texts[language.value].steps[step.id];
   return (
     <div class="caption" aria-live="polite">
-      <h2>{`${stepIndex + 1}/${steps.length} · ${texts?.title ?? step.id}`}</h2>
+      <h2>
+        <span class="quiet">{`${stepIndex + 1}/${steps.length} · `}</span>
+        {texts?.title ?? step.id}
+      </h2>
       <p>
         {texts?.happens}{' '}
         <b class={hasStepEnded(lesson) ? '' : 'withheld'}>
@@ -76,18 +89,13 @@ function Caption({ lesson }: { lesson: OpenLesson }) {
 }
 
 function Controls({ lesson }: { lesson: OpenLesson }) {
-  const { definition, steps, stepIndex, ruleOff } = lesson;
+  const { definition, stepIndex, ruleOff } = lesson;
   const ruleLabels = isRecording(definition.rule?.name ?? '')
     ? { off: t('your rule'), on: t('right rule') }
     : { off: t('rule off'), on: t('rule on') };
   return (
     <div class="lesson-buttons">
-      <IconButton
-        name="left"
-        label={t('previous')}
-        disabled={stepIndex <= 0}
-        onClick={() => playStep(stepIndex - 1)}
-      />
+      <IconButton name="left" label={t('previous')} onClick={() => goBackward(lesson)} />
       {hasStepEnded(lesson) ? (
         <IconButton name="again" label={t('again')} onClick={() => playStep(stepIndex)} />
       ) : (
@@ -115,12 +123,7 @@ function Controls({ lesson }: { lesson: OpenLesson }) {
           </button>
         </span>
       )}
-      <button
-        type="button"
-        class="accent"
-        disabled={stepIndex + 1 >= steps.length}
-        onClick={() => playStep(stepIndex + 1)}
-      >
+      <button type="button" class="accent" onClick={() => goForward(lesson)}>
         {t('Next')}
       </button>
     </div>

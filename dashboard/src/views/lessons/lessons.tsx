@@ -3,10 +3,10 @@
  * the scenarios that also run as tests. lesson-view.tsx guides the user through the chosen one.
  */
 import { useEffect } from 'preact/hooks';
-import { COURSE, LANGUAGES } from '#simulator/scenarios/index.js';
+import { COURSE, DEEPER_LESSONS, LANGUAGES } from '#simulator/scenarios/index.js';
 import { loadError } from '../../state/assets.js';
 import { openPlayground, startLesson } from '../../state/commands.js';
-import { lessons, loadLessons, type LessonSource } from '../../state/lessons.js';
+import { findBuiltIn, lessons, loadLessons, type LessonSource } from '../../state/lessons.js';
 import { STANDARD_START, view } from '../../state/store.js';
 import { language, t } from '../../texts/translations.js';
 
@@ -19,7 +19,7 @@ export function Lessons() {
     openPlayground({ start: { ...STANDARD_START, nodes } });
     view.value = 'cluster';
   };
-  const userLessons = lessons.value.filter(({ file }) => file !== undefined);
+  const userLessons = lessons.value.filter(({ link }) => link !== undefined);
   return (
     <div class="lessons" lang={language.value}>
       {loadError.value !== null && (
@@ -29,6 +29,9 @@ export function Lessons() {
       )}
       <p class="row">
         <Languages />
+      </p>
+      <Course />
+      <p class="row">
         <span class="quiet">{t('new playground:')}</span>
         {CLUSTER_SIZES.map((nodes) => (
           <button key={nodes} type="button" onClick={() => startPlayground(nodes)}>
@@ -36,16 +39,12 @@ export function Lessons() {
           </button>
         ))}
       </p>
-      {COURSE.map(({ title, names }, index) => (
+      {DEEPER_LESSONS.map(({ title, names }) => (
         <section key={title}>
           <h2>
-            <span class="quiet">{index + 1}</span> {t(title)}
+            <span class="quiet">{t('Go deeper:')}</span> {t(title)}
           </h2>
-          <LessonList
-            items={names.flatMap((name) =>
-              lessons.value.filter((each) => each.name === name && each.file === undefined),
-            )}
-          />
+          <LessonList items={names.flatMap((name) => findBuiltIn(name) ?? [])} />
         </section>
       ))}
       <section>
@@ -54,6 +53,34 @@ export function Lessons() {
         <LessonList items={userLessons} />
       </section>
     </div>
+  );
+}
+
+function Course() {
+  const items = COURSE.flatMap((name) => findBuiltIn(name) ?? []);
+  const [first] = items;
+  return (
+    <section class="course">
+      <h2>{t('How do several servers keep your data safe?')}</h2>
+      <p>{t('A course of 15 minutes. You only need to know what a client and a server are.')}</p>
+      <button
+        type="button"
+        class="accent"
+        disabled={!first}
+        onClick={() => first && startLesson(first)}
+      >
+        {t('Start')}
+      </button>
+      <ol>
+        {items.map((item) => (
+          <li key={item.name}>
+            <button type="button" onClick={() => startLesson(item)}>
+              {item.texts[language.value].title}
+            </button>
+          </li>
+        ))}
+      </ol>
+    </section>
   );
 }
 

@@ -13,7 +13,7 @@ async function openFile(file: File): Promise<void> {
   try {
     const text = await file.text();
     if (text.startsWith('{"relevo"') || file.name.endsWith('.jsonl')) showRecording(text);
-    else openLessonFile(file.name.replace(/\.[a-z]+$/, ''), text);
+    else await openLessonFile(file.name.replace(/\.[a-z]+$/, ''), text);
   } catch (error) {
     showToast(errorMessage(error));
   }

@@ -10,6 +10,7 @@ const SHORTCUTS: readonly (readonly [keys: string, description: Text])[] = [
     'step back or forward in time; at the end of the timeline, the playground runs its next event',
   ],
   ['⇧← ⇧→', 'jump to the previous or next event'],
+  ['PgUp PgDn', 'previous or next step of a lesson'],
   ['[ ]', 'decrease or increase the playback speed'],
   ['1 … 7', 'select a node'],
   ['s', 'start or stop the selected node'],

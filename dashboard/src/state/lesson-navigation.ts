@@ -1,0 +1,31 @@
+/** Next and Previous. They lead through the steps, from "rule off" to "rule on", and from lesson to lesson. */
+import { COURSE, LESSON_ORDER } from '#simulator/scenarios/index.js';
+import { playStep, startLesson } from './commands.js';
+import { findBuiltIn, lastStepIndex, type LessonSource } from './lessons.js';
+import { view, type OpenLesson } from './store.js';
+
+/** The course ends at the list of lessons, where the learner chooses how to go on. So does the last lesson. */
+export function goForward({ definition, ruleOff, stepIndex }: OpenLesson): void {
+  const next = findNeighbour(definition, 1);
+  if (stepIndex < lastStepIndex(definition)) playStep(stepIndex + 1);
+  else if (ruleOff && playsTwice(definition)) startLesson(definition, false);
+  else if (next === undefined || definition.name === COURSE.at(-1)) view.value = 'lessons';
+  else startLesson(next);
+}
+
+export function goBackward({ definition, ruleOff, stepIndex }: OpenLesson): void {
+  const previous = findNeighbour(definition, -1);
+  if (stepIndex > 0) playStep(stepIndex - 1);
+  else if (!ruleOff && playsTwice(definition))
+    startLesson(definition, true, lastStepIndex(definition));
+  else if (previous !== undefined) startLesson(previous, false, lastStepIndex(previous));
+  else view.value = 'lessons';
+}
+
+const playsTwice = ({ rule }: LessonSource): boolean => rule?.thenOn === true;
+
+function findNeighbour({ name, link }: LessonSource, by: -1 | 1): LessonSource | undefined {
+  return link === undefined
+    ? findBuiltIn(LESSON_ORDER[LESSON_ORDER.indexOf(name) + by])
+    : undefined;
+}

@@ -70,7 +70,7 @@ function valueOf({ kind, name }: Field, lease: Int64): unknown {
   if (kind === 'id') return name === 'watchId' ? 0 : lease;
   if (kind === 'bool') return name === 'keys' || name === 'secrets';
   // A write with a lease and a time to live would be refused as invalid, before its rights are checked.
-  if (name === 'ttl') return 0;
+  if (name === 'ttl' || name === 'ttlMs') return 0;
   // An alarm is activated, not only listed.
   if (name === 'action') return 1;
   return kind === 'enum' || /^(min|max)/.test(name) ? 0 : 1;

@@ -71,7 +71,8 @@ describe('the archive', () => {
     });
 
     test('undo and restore take a time that the cluster has compacted', async () => {
-      await client.put('app/a', 'leased', { ttl: 500 });
+      const { lease } = await client.lease.grant(500);
+      await client.put('app/a', 'leased', { lease });
       await write('app/z', 'good');
       const [good, time] = [await readModel(client), await takeTime()];
       const deletion = await client.delete({ prefix: 'app/' });

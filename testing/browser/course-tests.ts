@@ -110,6 +110,8 @@ export function testCourse(): void {
     const sees = (text: string) => page.getByText(text).waitFor();
     await watched.press('Why wait for a majority?');
     await watched.press('rule on');
+    await sees('with the rule on');
+    await page.locator('.lesson .accent[aria-disabled=false]').waitFor();
     await page.keyboard.press('PageDown');
     expect(new URL(page.url()).hash).toBe(
       '#lesson=three-without-synchronisation&step=2&rule=on&lang=en',

@@ -5,7 +5,9 @@ import { findBuiltIn, lastStepIndex, type LessonSource } from './lessons.js';
 import { view, type OpenLesson } from './store.js';
 
 /** The course ends at the list of lessons, where the learner chooses how to go on. So does the last lesson. */
-export function goForward({ definition, ruleOff, stepIndex }: OpenLesson): void {
+export function goForward({ definition, ruleOff, steps, stepIndex }: OpenLesson): void {
+  // While the lesson loads, an impatient click would skip a step that nobody has seen.
+  if (steps.length === 0) return;
   const next = findNeighbour(definition, 1);
   if (stepIndex < lastStepIndex(definition)) playStep(stepIndex + 1);
   else if (ruleOff && playsTwice(definition)) startLesson(definition, false);

@@ -123,7 +123,12 @@ function Controls({ lesson }: { lesson: OpenLesson }) {
           </button>
         </span>
       )}
-      <button type="button" class="accent" onClick={() => goForward(lesson)}>
+      <button
+        type="button"
+        class="accent"
+        aria-disabled={lesson.steps.length === 0}
+        onClick={() => goForward(lesson)}
+      >
         {t('Next')}
       </button>
     </div>

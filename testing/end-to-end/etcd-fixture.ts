@@ -171,7 +171,8 @@ async function startEtcd({ members = 3, flags = [], prepare }: EtcdOptions): Pro
     program: ETCD,
     placements: Array.from({ length: members }, () => null),
     // Passwords are cheap. Without the second flag, etcd refuses changes of members in its first seconds.
-    flags: () => ['--bcrypt-cost=4', '--strict-reconfig-check=false', ...flags],
+    // The third is the default since etcd 3.5. Without it, a restarted follower sometimes deposes the leader.
+    flags: () => ['--bcrypt-cost=4', '--strict-reconfig-check=false', '--pre-vote', ...flags],
   });
   try {
     await prepare?.(await proxyBefore(etcd));

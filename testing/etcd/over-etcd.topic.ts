@@ -400,7 +400,7 @@ describe('a proxy', () =>
       await etcd.member(follower - 1).kill();
       await until('the follower is lost', () => !proxy.view().readers.includes(follower));
       await etcd.member(follower - 1).start();
-      await until('the follower is back', () => proxy.view().readers.includes(follower));
+      await until('both followers serve reads again', () => proxy.view().readers.length === 2);
       for (let count = 0; count < 2; count++)
         expect(await watch(address, { key }, root)).not.toContain('ended');
       watches.push(withoutLogin);

@@ -38,6 +38,12 @@ export const CASES: readonly Case[] = [
     fault: 'freeze',
   },
   {
+    name: 'freeze-get',
+    title: 'the leader is frozen, at 200 gets a second',
+    load: { ...STEADY_PUTS, kind: 'get' },
+    fault: 'freeze',
+  },
+  {
     name: 'put1',
     title: 'put of 100 bytes, 1 caller',
     load: { kind: 'put', ...SMALL, callers: 1 },
@@ -61,6 +67,26 @@ export const CASES: readonly Case[] = [
     name: 'get',
     title: 'get of 100 bytes, 100 callers',
     load: { kind: 'get', ...SMALL, callers: 100 },
+  },
+  {
+    name: 'mostly-get1',
+    title: '95 % gets and 5 % puts, 1 caller',
+    load: { kind: 'get95', ...SMALL, callers: 1 },
+  },
+  {
+    name: 'mostly-get',
+    title: '95 % gets and 5 % puts, 100 callers',
+    load: { kind: 'get95', ...SMALL, callers: 100 },
+  },
+  {
+    name: 'half-get1',
+    title: 'half gets and half puts, 1 caller',
+    load: { kind: 'get50', ...SMALL, callers: 1 },
+  },
+  {
+    name: 'half-get',
+    title: 'half gets and half puts, 100 callers',
+    load: { kind: 'get50', ...SMALL, callers: 100 },
   },
   {
     name: 'stm',

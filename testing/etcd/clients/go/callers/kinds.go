@@ -31,6 +31,8 @@ var (
 var kinds = map[string]func(*store) load{
 	"put":        func(s *store) load { s.fill(); return load{measured: s.put} },
 	"get":        func(s *store) load { s.fill(); return load{measured: s.get} },
+	"get95":      func(s *store) load { s.fill(); return load{measured: s.mix(95)} },
+	"get50":      func(s *store) load { s.fill(); return load{measured: s.mix(50)} },
 	"stm":        func(s *store) load { s.fill(); return load{measured: s.swap} },
 	"list":       func(s *store) load { s.fill(); return load{measured: s.list} },
 	"pages":      func(s *store) load { s.fill(); return load{measured: s.pages} },
@@ -72,6 +74,16 @@ func (s *store) get(ctx context.Context, _, n int) error {
 		return errors.New("a value is missing")
 	}
 	return err
+}
+
+// Draws for each operation whether it is a get or a put, like the workloads A and B of YCSB.
+func (s *store) mix(getPercent int) func(context.Context, int, int) error {
+	return func(ctx context.Context, caller, n int) error {
+		if mathrand.N(100) < getPercent {
+			return s.get(ctx, caller, n)
+		}
+		return s.put(ctx, caller, n)
+	}
 }
 
 // Reads two random keys and writes both, with concurrency.NewSTM. It repeats the transaction after a conflict.

@@ -91,6 +91,8 @@ export interface Request {
   position?: Uint8Array | undefined;
   /** True if the proxy opens or uses a session of its own. */
   inProxySession?: boolean | undefined;
+  /** True for the read and the ping of a parallel read (services/proxy/requests/parallel-reads.ts). */
+  takesEvidence?: boolean | undefined;
 }
 
 /** The bytes of a request that its client chooses. These bytes count for the limits on requests in flight. */
@@ -124,6 +126,17 @@ export interface Reply {
   sameData?: boolean | undefined;
   /** True if the request succeeded, but `payload` omits the key-value pairs that it read (core/api/omitted-pairs.ts). */
   pairsOmitted?: boolean | undefined;
+  /** A read with evidence may be stale, until the proxy has compared it with the evidence of the leader. */
+  evidence?: ReadEvidence | undefined;
+}
+
+/** The state of a node at the moment of its reply. envelope.proto describes each field. */
+export interface ReadEvidence {
+  node: number;
+  origin: number;
+  term: number;
+  index: number;
+  voters: number[];
 }
 
 /** The status of a node (envelope.proto, NodeState). */
@@ -289,6 +302,7 @@ export function emptyReply(id: number, outcome: Outcome): Reply {
     position: NO_BYTES,
     sameData: undefined,
     pairsOmitted: undefined,
+    evidence: undefined,
     payload: NO_BYTES,
   };
 }
@@ -310,6 +324,7 @@ export function emptyRequest(id: number, kind: RequestKind): Request {
     sameCaller: undefined,
     position: undefined,
     inProxySession: undefined,
+    takesEvidence: undefined,
   };
 }
 

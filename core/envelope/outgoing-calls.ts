@@ -95,6 +95,11 @@ export class OutgoingCalls<Call extends OutgoingCall> {
     return id;
   }
 
+  /** Returns an id that no call has or will get, for a ping. */
+  takeId(): number {
+    return ++this.#lastId;
+  }
+
   /** Records a message of the call. After a failover, the call resumes after this message. */
   received(call: Call, { id, position }: Reply): void {
     call.begun = true;

@@ -143,6 +143,8 @@ export const ENGLISH = {
   'entry-without-effect': 'entry {index} is committed, but changes nothing: {code}',
   'read-answered':
     'answers {operation} {key} as of entry {index}, confirmed as current (read index)',
+  'parallel-read-answered':
+    'answers {operation} {key} as of entry {index}; the proxy checks it with the leader',
   'stale-read-answered': 'answers {operation} as of entry {index}: the client allows a stale read',
 
   // Catching up.

@@ -25,7 +25,7 @@ import { leaderDeadline } from './leader.js';
 import type { Progress } from './leader-state.js';
 import { applyChange } from './membership.js';
 import { changeBlockedReason } from './proposal.js';
-import { readIndexRetryDue } from './read-index.js';
+import { hasCommittedInTerm, readIndexRetryDue } from './read-index.js';
 import { initialState, type RaftState } from './state.js';
 import { step } from './step.js';
 import { describeDetection, electionDue } from './suspicion.js';
@@ -133,6 +133,14 @@ export class Raft {
 
   get commitIndex(): LogIndex {
     return this.state.commitIndex;
+  }
+
+  /**
+   * The commit index of a leader that has committed in its term, or else null. Before a read relies on it, the caller
+   * must make sure that a majority is still in this term.
+   */
+  get readIndex(): LogIndex | null {
+    return this.role === 'leader' && hasCommittedInTerm(this.state) ? this.commitIndex : null;
   }
 
   get firstIndex(): LogIndex {

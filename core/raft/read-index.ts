@@ -37,7 +37,7 @@ export function onLeaderRead(raft: RunningState, read: PendingRead): void {
 }
 
 /** Before its first commit, a leader may not know that older entries are committed (rule 28 in README.md). */
-function hasCommittedInTerm(raft: RunningState): boolean {
+export function hasCommittedInTerm(raft: RunningState): boolean {
   return raft.rules.mayAnswerReads(raft.log.termAt(raft.commitIndex), raft.term);
 }
 

@@ -102,6 +102,9 @@ function dispatch(raft: RunningState, event: RaftEvent): void {
       if (raft.leadership === null) requestReadIndex(raft, event.id);
       else onLeaderRead(raft, { from: null, id: event.id });
       break;
+    case 'parallel-read':
+      speedUpHeartbeats(raft);
+      break;
     case 'transfer':
       beginTransfer(raft, event.to, false);
       break;

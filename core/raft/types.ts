@@ -244,6 +244,8 @@ export type RaftEvent =
   | { readonly type: 'propose'; readonly bodies: readonly EntryBody[] }
   /** A linearizable read on this node. The caller chooses `id`, and gets one `read-ready` or `read-failed` for it. */
   | { readonly type: 'read'; readonly id: number }
+  /** Leader only: a proxy has asked for `Raft.readIndex`. Heartbeats become more frequent, as with any read. */
+  | { readonly type: 'parallel-read' }
   /** Leader only: transfer leadership to `to`, or to the most advanced voter if `to` is null. */
   | { readonly type: 'transfer'; readonly to: NodeId | null }
   /** Leader only: change the membership by one server. The entry also gets `text`. */

@@ -83,5 +83,7 @@ export const NESTED_FIELDS: Readonly<Record<string, Readonly<Record<number, stri
   'relevo.v1.SnapshotChunk': { '1': 'relevo.v1.LogPosition', '3': 'packed', '4': 'packed' },
   'relevo.v1.ForwardRequest': { '2': 'relevo.v1.Request' },
   'relevo.v1.ForwardReply': { '2': 'relevo.v1.Reply' },
+  'relevo.v1.Reply': { '15': 'relevo.v1.ReadEvidence' },
+  'relevo.v1.ReadEvidence': { '5': 'packed' },
   'relevo.v1.StateHashes': { '1': 'relevo.v1.SnapshotHash' },
 };

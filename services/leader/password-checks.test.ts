@@ -76,6 +76,8 @@ class Node {
       leader: nodeId(2),
       store,
       duties,
+      term: 1,
+      giveLeaderEvidence: () => undefined,
       caughtUp: true,
       completeness: { reason: null, knowsRights: true },
       unapplied: 0,

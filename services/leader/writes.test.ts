@@ -28,6 +28,8 @@ function newLeader() {
     leader: nodeId(1),
     store,
     duties: null,
+    term: 1,
+    giveLeaderEvidence: () => undefined,
     caughtUp: true,
     completeness: { reason: null, knowsRights: true },
     unapplied: 0,

@@ -18,7 +18,12 @@ import {
   type Raft,
   type RaftEvent,
 } from '#core/raft/index.js';
-import { RequestKind, type NodeState, type Request } from '#core/envelope/frames.js';
+import {
+  RequestKind,
+  type NodeState,
+  type ReadEvidence,
+  type Request,
+} from '#core/envelope/frames.js';
 import {
   Storage,
   type Blank,
@@ -435,6 +440,8 @@ export class Replica {
     return {
       role: this.raft.role,
       leader: this.raft.leader,
+      term: this.raft.term,
+      giveLeaderEvidence: this.#giveLeaderEvidence,
       store,
       duties: this.#leadership.duties,
       caughtUp,
@@ -449,6 +456,14 @@ export class Replica {
       cluster: this.cluster,
     };
   }
+
+  readonly #giveLeaderEvidence = (): ReadEvidence | undefined => {
+    const { readIndex: index, term, membership } = this.raft;
+    if (index === null) return undefined;
+    this.#step({ type: 'parallel-read' });
+    const { origin } = this.store.epochs;
+    return { node: this.#config.nodeId, origin, term, index, voters: [...membership.voters] };
+  };
 
   #statusView(): StatusView {
     return {

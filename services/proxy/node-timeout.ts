@@ -104,7 +104,7 @@ export class PolledTimeout extends FixedTimeout {
 /** Uses the failure detector with which followers watch their leader (docs/decisions.md#failure-detection). */
 export class AdaptiveTimeout implements NodeTimeout {
   readonly #detector = detection.newDetector(STATE_INTERVAL_MS);
-  /** The latency of a read if no process pauses: one round trip to the node, and one from there to the leader. */
+  /** The latency of a read if no process pauses: a round trip to the node, and perhaps one on to the leader. */
   #readLatencyMs = 0;
 
   get timeoutMs(): number {

@@ -2,8 +2,8 @@
  * Read balancing: reads go round-robin to the healthy followers, which leaves the leader free for writes.
  *
  * The router calls `update` whenever the health of a node changes, and `pickNode` for each read. The choice of a node
- * affects only the speed: a follower makes each linearizable read safe by itself, with ReadIndex (Raft dissertation,
- * section 6.4).
+ * affects only the speed: the leader confirms each linearizable read, to the proxy (requests/parallel-reads.ts) or to
+ * the follower (ReadIndex: Raft dissertation, section 6.4).
  */
 import { NodeRole } from '#core/envelope/frames.js';
 import type { TrackedNode } from './health.js';

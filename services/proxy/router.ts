@@ -80,6 +80,7 @@ export class Router {
     if (now >= health.checkAt || now >= writes.checkAt) this.#reroute(now);
     this.#applyEvent(event, now);
     this.#isDraining = this.#dispatcher.processWaiting(now);
+    this.#dispatcher.parallelReads.endEvent();
     this.#clients.flush();
     this.#flushNodes();
     this.#holds.record(queue.length, writes.writer !== null, now);
@@ -98,6 +99,7 @@ export class Router {
 
   view(): RouterView {
     const { health, writes, reads, queue } = this.#duties;
+    const { heldCount } = this.#dispatcher.parallelReads;
     return {
       nodes: health.nodes,
       leader: writes.writer?.id ?? 0,
@@ -106,7 +108,7 @@ export class Router {
       queued: queue.length,
       queuedBytes: queue.bytes,
       watches: this.#clients.watches,
-      inFlight: health.nodes.reduce((sum, node) => sum + node.inFlight, 0),
+      inFlight: health.nodes.reduce((sum, node) => sum + node.inFlight, heldCount),
       served: this.#clients.metrics,
       ...this.#dispatcher.counters,
       overloaded: this.#clients.overloaded,

@@ -3,7 +3,7 @@ import { METHODS } from '#core/api/methods.js';
 import { encode } from '#core/protobuf/index.js';
 import { RangeRequest, RangeResponse } from '#proto/generated/messages.js';
 import { NodeRole, Outcome, RequestKind } from '#core/envelope/frames.js';
-import { CLIENT, Bench, codes, read, reply, sequences, write } from './testing/bench.js';
+import { CLIENT, Bench, codes, range, read, reply, sequences, write } from './testing/bench.js';
 import { ROUTER_RULES, type RouterRules } from './rules.js';
 import { LAG_ENTRIES_MAX } from './read-balancing.js';
 
@@ -181,13 +181,46 @@ const CASES: readonly {
   {
     rule: 'isTooOld',
     scenario: (bench) => {
-      const range = { method: METHODS.Range.number, payload: encode(RangeRequest, { key: 'k' }) };
-      bench.request(CLIENT, read(1, { ...range, kind: RequestKind.staleRead }));
+      const get = { method: METHODS.Range.number, payload: encode(RangeRequest, { key: 'k' }) };
+      bench.request(CLIENT, read(1, { ...get, kind: RequestKind.staleRead }));
       answer(bench, 2, { payload: encode(RangeResponse, { header: { revision: 4 } }) });
       return bench.takeAnswers(CLIENT).length;
     },
     kept: 0,
     planted: { isTooOld: () => false },
+    broken: 1,
+  },
+  {
+    rule: 'isLikelyConfirmed',
+    scenario: (bench) => {
+      bench.request(CLIENT, write(1), range(2));
+      return bench.takeSent(1).length;
+    },
+    kept: 1,
+    planted: { isLikelyConfirmed: () => true },
+    broken: 2,
+  },
+  {
+    rule: 'maySharePing',
+    scenario: (bench) => {
+      bench.request(CLIENT, range(1));
+      bench.request(CLIENT, range(2));
+      return bench.takeSent(1).length;
+    },
+    kept: 2,
+    planted: { maySharePing: () => true },
+    broken: 1,
+  },
+  {
+    rule: 'provesCurrent',
+    scenario: (bench) => {
+      bench.request(CLIENT, range(1));
+      bench.answerWithEvidence(1);
+      bench.answerWithEvidence(2, { index: 9 });
+      return bench.takeAnswers(CLIENT).length;
+    },
+    kept: 0,
+    planted: { provesCurrent: () => true },
     broken: 1,
   },
   {

@@ -9,6 +9,7 @@ import { RequestKind } from '#core/envelope/frames.js';
 import type { NextId } from '#core/envelope/outgoing-calls.js';
 import type { TrackedNode } from './health.js';
 import { READ_RULES } from './read-balancing.js';
+import { PARALLEL_READ_RULES } from './requests/parallel-reads.js';
 import type { RetryReason } from './types.js';
 import { WRITE_RULES } from './write-routing.js';
 
@@ -17,6 +18,7 @@ const nextAttemptId: NextId = (lastId) => lastId + 1;
 export const ROUTER_RULES = Object.freeze({
   ...WRITE_RULES,
   ...READ_RULES,
+  ...PARALLEL_READ_RULES,
 
   /** A new request that no node can take waits in the election queue, whatever its kind and its session. */
   mayQueue: (_kind: number, _session: number): boolean => true,

@@ -34,6 +34,8 @@ export interface RouterConfig {
   readonly readStallMs: number;
   /** True if linearizable reads go to the leader when no follower can serve them. */
   readonly readFromLeader: boolean;
+  /** Whether the nodes can give the evidence for parallel reads. The members of etcd can't. */
+  readonly hasParallelReads: boolean;
   /** Whether learners get reads and watches. */
   readonly readFromLearners: boolean;
   /** Whether the router stops retrying a request whose nodes keep failing (requests/lost-attempts.ts). */
@@ -65,6 +67,7 @@ export const ROUTER_DEFAULTS: Omit<RouterConfig, 'nodes'> = Object.freeze({
   // Normal reads take milliseconds.
   readStallMs: 200,
   readFromLeader: true,
+  hasParallelReads: true,
   readFromLearners: true,
   limitsLostAttempts: true,
   queueTimeoutMs: 15_000,
@@ -221,6 +224,9 @@ export interface RouterView {
   /** The open watches of all clients. They also wait while no node can serve them, without a time limit. */
   readonly watches: number;
   readonly inFlight: number;
+  /** The numbers of linearizable reads that have succeeded in each way (requests/parallel-reads.ts). */
+  readonly parallelReads: number;
+  readonly readIndexReads: number;
   /** The number of retries. */
   readonly resends: number;
   /** The number of requests that a limit has rejected. */

@@ -126,6 +126,7 @@ function drawWith(seed: number, overrides: PlanOverrides): Plan {
     ...(overrides.kinds === undefined && { hasEpochs: true }),
     ...(overrides.kinds === undefined && {
       wallClockErrorMsMax: random.pick([0, 200, 3_000, 36_000_000]),
+      stressesParallelReads: random.chance(0.5),
     }),
     ...fixed,
   };

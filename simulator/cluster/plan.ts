@@ -68,6 +68,8 @@ export interface Plan {
   readonly diskMsMean: number;
   /** The mean pause between two calls of a caller, ms. */
   readonly thinkMs: number;
+  /** Each proxy has readers as the nodes do, and tries parallel reads even where they will probably fail. */
+  readonly stressesParallelReads?: boolean;
   /** Each initial node has an extra client with this many callers that only read, and their mean pause, ms. */
   readonly readersPerNode: number;
   readonly readerThinkMs: number;

@@ -1,13 +1,13 @@
 /** A proxy process: runs the production router with its links to the nodes and the streams of its clients. */
 import { WINDOW_BYTES } from '#core/api/sizes.js';
-import type { RouterClient } from '#services/proxy/types.js';
+import type { RouterClient, RouterView } from '#services/proxy/types.js';
 import { AdmittedStreams } from './admitted-streams.js';
 import type { Welcome } from '#core/envelope/frames.js';
 import { ApiServer } from './etcd-api/server.js';
 import { checkRouting, QUEUE_REQUESTS_AT_ONCE } from './invariants/bounded-routing.js';
 import { MonotonicReads } from './invariants/monotonic-reads.js';
 import { checkUnanswered, requestsMaxOf } from './invariants/unanswered.js';
-import { ClusterIdentity, Router, ROUTER_DEFAULTS } from './state-machines.js';
+import { ClusterIdentity, Router, ROUTER_DEFAULTS, ROUTER_RULES } from './state-machines.js';
 import { describeRouterReport, type RouterReport } from './state-machines.js';
 import type { Side, Stream } from './network.js';
 import type { SimulatedNode } from './node/node.js';
@@ -92,6 +92,7 @@ export class SimulatedProxy extends Process {
 
   protected boot(): void {
     const { plan } = this.world;
+    const rules = this.world.rules.router ?? ROUTER_RULES;
     const readCheck = new MonotonicReads();
     this.readChecks.push(readCheck);
     this.router = new Router(
@@ -124,7 +125,7 @@ export class SimulatedProxy extends Process {
           this.report(report);
         },
       },
-      this.world.rules.router,
+      plan.stressesParallelReads === true ? { ...rules, isLikelyConfirmed: () => true } : rules,
     );
     this.identity = this.createIdentity();
     this.streams = this.createStreams();
@@ -247,8 +248,18 @@ export class SimulatedProxy extends Process {
   private handle(event: Parameters<Router['handle']>[0]): void {
     if (this.router === null) return;
     this.readChecks.at(-1)?.recordEvent(event);
-    this.router.handle(event, this.clock);
+    const { router } = this;
+    const before = event.type === 'node-replies' ? router.view() : null;
+    router.handle(event, this.clock);
+    if (before !== null) this.countReads(before, router.view());
     checkRouting(this.name, this.router.work, event.type === 'client-requests');
+  }
+
+  private countReads(before: RouterView, after: RouterView): void {
+    for (let at = before.parallelReads; at < after.parallelReads; at++)
+      this.world.count('proxy read: parallel');
+    for (let at = before.readIndexReads; at < after.readIndexReads; at++)
+      this.world.count('proxy read: read index');
   }
 
   private send(stream: number, side: Side, message: WireMessage): void {

@@ -77,6 +77,8 @@ export const SOMETIMES: readonly string[] = [
   'node stops: failed',
   'older disk put back',
   'peer-lost hint',
+  'proxy read: parallel',
+  'proxy read: read index',
   'read index asked again',
   'resend answered from the table',
   'session expired',

@@ -20,7 +20,7 @@ export type {
 } from '#services/node/replica.js';
 export { ClusterIdentity } from '#services/proxy/cluster-identity.js';
 export { proxyStatus } from '#services/proxy/metrics/proxy-status.js';
-export { ROUTER_DEFAULTS } from '#services/proxy/router.js';
+export { ROUTER_DEFAULTS, ROUTER_RULES } from '#services/proxy/router.js';
 export type { RouterReport } from '#services/proxy/router.js';
 export { ONCE, SESSION_DEFAULTS } from '#services/client/session/session.js';
 

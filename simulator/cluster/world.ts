@@ -328,15 +328,17 @@ export class World extends Simulation<WorldEvent> {
 
   /** Creates a client for each node, so that every leader and former leader constantly gets reads. */
   private makeReaders(first: number, watch: ClientObserver): SimulatedClient[] {
-    const nodes = this.plan.readersPerNode > 0 ? this.allNodes.slice(0, this.plan.nodes) : [];
-    return nodes.map(
-      (node, i) =>
+    const { readersPerNode, nodes, stressesParallelReads } = this.plan;
+    if (readersPerNode === 0) return [];
+    const proxies = stressesParallelReads === true ? this.proxies : [];
+    return [...this.allNodes.slice(0, nodes), ...proxies].map(
+      (endpoint, i) =>
         new SimulatedClient(
           this,
           first + i,
           `reader${String(i + 1)}`,
           this.rate(),
-          [node],
+          [endpoint],
           this.workload,
           this.history,
           watch,

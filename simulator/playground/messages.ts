@@ -1,5 +1,5 @@
 /** Names the messages in flight by their purpose, so that a lesson can stop at one and draw it. */
-import { Outcome } from '#core/envelope/frames.js';
+import { Outcome, RequestKind } from '#core/envelope/frames.js';
 import type { WireMessage } from '../cluster/process.js';
 import type { MessageInFlight, MessageKind } from './types.js';
 import type { PlaygroundWorld } from './world.js';
@@ -11,11 +11,25 @@ export function listMessages(world: PlaygroundWorld): readonly MessageInFlight[]
     return node !== 0 || process === world.proxy.number ? name : 'client';
   };
   return world.network.flights().flatMap(({ from, to, message, sentAt, dueAt }) => {
-    const kind = kindOf(message);
+    const kind = readCheckOf(message) ?? kindOf(message);
     if (kind === null) return [];
     const isCut = world.network.isCut(from, to);
     return [{ kind, from: nameOf(from), to: nameOf(to), sentMs: sentAt, dueMs: dueAt, isCut }];
   });
+}
+
+/** Recognises the leader's half of a parallel read: the proxy's ping, and its reply. They are no calls of a client. */
+export function readCheckOf(wire: WireMessage): 'read-check' | 'read-checked' | null {
+  if (wire.type === 'requests') {
+    const isCheck = wire.requests.every(
+      (each) => each.kind === RequestKind.ping && each.takesEvidence,
+    );
+    return isCheck ? 'read-check' : null;
+  }
+  // Only a leader names voters.
+  const isReply =
+    wire.type === 'replies' && wire.replies.every(({ evidence }) => evidence?.voters.length);
+  return isReply ? 'read-checked' : null;
 }
 
 function kindOf(wire: WireMessage): MessageKind | null {

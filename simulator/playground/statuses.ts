@@ -16,6 +16,7 @@ import type { SimulatedNode } from '../cluster/node/node.js';
 import type { WireMessage } from '../cluster/process.js';
 import { proxyStatus } from '../cluster/state-machines.js';
 import type { Faults } from './faults.js';
+import { readCheckOf } from './messages.js';
 import type { PlaygroundWorld } from './world.js';
 
 /** Returns the current status, with the newest `cells` entries of each log. */
@@ -96,6 +97,9 @@ function flightStatus(world: PlaygroundWorld, flight: Flight<WireMessage>): Flig
 type MessageDescription = Pick<FlightStatus, 'kind' | 'text'>;
 
 function describeMessage(message: WireMessage): MessageDescription {
+  const check = readCheckOf(message);
+  if (check !== null)
+    return { kind: check === 'read-check' ? 'read-index-request' : 'read-index-reply', text: '' };
   switch (message.type) {
     case 'peer':
       return describePeer(message.message);

@@ -17,6 +17,8 @@ const VIEW: RouterView = {
   queuedBytes: 0,
   watches: 0,
   inFlight: 0,
+  parallelReads: 0,
+  readIndexReads: 0,
   resends: 0,
   overloaded: 0,
   timedOut: 0,

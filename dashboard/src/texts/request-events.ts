@@ -42,6 +42,10 @@ export const REQUEST_EVENT_TEXTS = {
     'responde {operation} {key} según la entrada {index}, comprobada como actual',
     'répond à {operation} {key} selon l’entrée {index}, confirmée comme actuelle',
   ],
+  'parallel-read-answered': [
+    'responde {operation} {key} según la entrada {index}; el proxy lo comprueba con el líder',
+    'répond à {operation} {key} selon l’entrée {index} ; le proxy vérifie auprès du leader',
+  ],
   'stale-read-answered': [
     'responde {operation} según la entrada {index}: el cliente admite una lectura atrasada',
     'répond à {operation} selon l’entrée {index} : le client accepte une lecture périmée',

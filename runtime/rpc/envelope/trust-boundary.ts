@@ -29,8 +29,10 @@ export function sanitizeCallers(
     if (caller !== claimed) verified = verifyCaller(caller, sender, connection);
     claimed = caller;
     request.caller = verified;
-    // Only a proxy may mark a request as part of the proxy's own session.
-    if (sender === 'client') request.inProxySession = undefined;
+    if (sender !== 'client') continue;
+    // Only a proxy may use the proxy's own session, or get a read whose rights the leader has not confirmed.
+    request.inProxySession = undefined;
+    request.takesEvidence = undefined;
   }
 }
 

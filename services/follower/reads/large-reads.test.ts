@@ -1,4 +1,5 @@
 /** Reads of much at once: their answers leave in slices, whatever the number of keys. */
+import { storeFrom } from '#core/kv/testing/driver.js';
 import { encodeCommand, Store } from '#core/kv/index.js';
 import { nodeId } from '#core/raft/index.js';
 import { encodeRequest } from '#services/client/session/encoded-request.js';
@@ -62,6 +63,8 @@ class Bench {
       leader: nodeId(2),
       store,
       duties: null,
+      term: 1,
+      giveLeaderEvidence: () => undefined,
       caughtUp: true,
       completeness: { reason: null, knowsRights: true },
       unapplied: 0,
@@ -79,6 +82,13 @@ class Bench {
   ): void {
     const range = encodeRequest('Range', { key, rangeEnd });
     this.#handle({ ...emptyRequest(id, kind), ...range, kind, credit });
+  }
+
+  askInParallel(key: string): Reply | undefined {
+    const range = encodeRequest('Range', { key });
+    this.#handle({ ...emptyRequest(1, range.kind), ...range, takesEvidence: true });
+    this.settle(0);
+    return this.turns.pop()?.[0];
   }
 
   say(id: number, kind: number, credit = 0): void {
@@ -156,4 +166,13 @@ test('the parts that were not granted wait; cancelled, the answer ends in words'
     { id: 1, outcome: Outcome.notDone, code: 'cancelled', more: false },
   ]);
   expect(bench.handler.waiting).toBe(0);
+});
+
+test('a restored state proves no parallel read before its first epoch has begun', () => {
+  const indexOf = (head: object): number | undefined => {
+    const state = { revision: 3, compacted: 3, keys: 0, sessions: 0, members: 0, ...head };
+    const store = storeFrom([JSON.stringify({ state })], 5);
+    return new Bench(store).askInParallel('k')?.evidence?.index;
+  };
+  expect([indexOf({}), indexOf({ source: 'restored' })]).toEqual([5, 0]);
 });

@@ -6,6 +6,8 @@
  * reads, `LongRanges` sends large answers in parts, and `Watches` sends changes. Each read gets exactly one final
  * answer, unless its connection is closed.
  *
+ * A proxy may ask the leader itself (services/proxy/requests/parallel-reads.ts). A small read then does not wait.
+ *
  * Permissions are checked after the short wait for the leader, when this node knows all earlier logins and grants.
  * Only then may a read wait for a revision.
  */
@@ -136,9 +138,35 @@ export class ReadHandler {
     else if (failure !== null && (isUserUnknown || !hasRevision)) {
       const message = `this node is at revision ${store.revision} and applies no more entries; ask another node.`;
       this.#replies.notDone(read, 'no-follower', message);
-    } else if (this.#rules.asksLeader(linearizable) || isUserUnknown) this.#pending.collect(read);
-    else if (hasRevision) this.#dispatch(read, context, now);
+    } else if (this.#rules.asksLeader(linearizable) || isUserUnknown) {
+      const isParallel = request.takesEvidence === true && hasRevision;
+      if (!isParallel || !this.#tryAnswerWithEvidence(read, context)) this.#pending.collect(read);
+    } else if (hasRevision) this.#dispatch(read, context, now);
     else this.#awaitRevision(read);
+  }
+
+  /**
+   * Answers a small range at once, with the state in which it was read. Returns false if the read needs ReadIndex. That
+   * includes each refusal, because a newer state may allow the read.
+   */
+  #tryAnswerWithEvidence(read: WaitingRead, context: RequestContext): boolean {
+    const { store, term, role, unapplied, completeness } = context;
+    // An unapplied entry is probably committed, so the proxy would drop the answer.
+    if (role !== 'follower' || unapplied > 0 || completeness.reason !== null) return false;
+    if (!isRange(read) || this.#isLong(read.operation, store)) return false;
+    if (this.#checkPermissions(read, store) !== null) return false;
+    const result = store.read(read.operation);
+    if (result.kind !== 'range' || bytesOfPairs(result) > SMALL_BYTES_MAX) return false;
+    this.#countServed(read);
+    this.#replies.events.onParallelRead(read.operation, result, store);
+    this.#replies.unconfirmedRead(read, read.operation, result, {
+      node: this.#config.nodeId,
+      origin: store.epochs.origin,
+      term,
+      index: readableIndex(store),
+      voters: [],
+    });
+    return true;
   }
 
   /**
@@ -422,11 +450,7 @@ export class ReadHandler {
   }
 
   #answerRange(read: LongRead & { readonly operation: Range }, store: Store): void {
-    if (
-      read.operation.progress !== undefined ||
-      store.isLong(read.operation, this.#config.partKeys) ||
-      this.#replies.units > EVENT_UNITS_MAX
-    ) {
+    if (this.#isLong(read.operation, store)) {
       this.#queueLongRead(read, store);
     } else {
       const result = store.read(read.operation);
@@ -434,6 +458,14 @@ export class ReadHandler {
         this.#queueLongRead(read, store);
       else this.#reply(read, read.operation, result, store);
     }
+  }
+
+  #isLong(range: Range, store: Store): boolean {
+    return (
+      range.progress !== undefined ||
+      store.isLong(range, this.#config.partKeys) ||
+      this.#replies.units > EVENT_UNITS_MAX
+    );
   }
 
   /** Whether the answer must go through `LongRanges`: to be split, or to wait until the send buffer has room. */

@@ -35,6 +35,7 @@ import {
   emptyReply,
   NO_BYTES,
   Outcome,
+  type ReadEvidence,
   type Reply,
   type ErrorCode,
   failure,
@@ -153,6 +154,11 @@ export class Replies {
     }
   }
 
+  /** Adds the follower's half of a parallel read. Only the proxy can tell whether it is linearizable. */
+  unconfirmedRead(to: Requester, range: Range, result: RangeResult, evidence: ReadEvidence): void {
+    this.response(to, encodeResponse(range, result), false).evidence = evidence;
+  }
+
   /** Adds one part of a long answer. */
   part(to: Reader, range: Range, { result, number, more, position }: AnswerPart): void {
     // Everything that may throw comes before the reply is added.
@@ -212,8 +218,8 @@ export class Replies {
   }
 
   /** Adds a reply that reports success, and has no response. */
-  done(to: Requester): void {
-    this.#succeed(to);
+  done(to: Requester, evidence?: ReadEvidence): void {
+    this.#succeed(to).evidence = evidence;
   }
 
   /** Adds a refusal. If the code says that a write's result is unavailable, the outcome is `unknown` instead. */

@@ -2,6 +2,7 @@
  * The facts about this node on which the answer to a request depends. `Replica` collects these facts when it handles
  * requests. So the handlers of both roles need no reference to Raft or to the replica.
  */
+import type { ReadEvidence } from '#core/envelope/frames.js';
 import type { ClusterContext, Store } from '#core/kv/index.js';
 import type { NodeId, Role } from '#core/raft/index.js';
 import type { LeaderDuties } from '#services/leader/duties.js';
@@ -11,6 +12,9 @@ import type { Failure, Problem } from '../health/problems.js';
 export interface RequestContext {
   readonly role: Role;
   readonly leader: NodeId | null;
+  readonly term: number;
+  /** Returns the leader's half of a parallel read, or undefined unless this node leads and has committed in its term. */
+  readonly giveLeaderEvidence: () => ReadEvidence | undefined;
   readonly store: Store;
   readonly completeness: Pick<Completeness, 'reason' | 'knowsRights'>;
   /** The leader's deadlines and schedules, or null if this node does not lead. */

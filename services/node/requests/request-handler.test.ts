@@ -46,6 +46,8 @@ class Bench {
     leader: nodeId(2),
     store: new Store(),
     duties: null,
+    term: 1,
+    giveLeaderEvidence: () => undefined,
     caughtUp: true,
     completeness: { reason: null, knowsRights: true },
     unapplied: 0,

@@ -209,7 +209,8 @@ export class RequestHandler {
     } else if (kind === RequestKind.watch) {
       this.reads.watch(connection, request, context, now);
     } else if (kind === RequestKind.ping) {
-      if (context.leader !== null) this.replies.done(origin);
+      const evidence = request.takesEvidence === true ? context.giveLeaderEvidence() : undefined;
+      if (context.leader !== null) this.replies.done(origin, evidence);
       else this.replies.notDone(origin, 'no-leader', `${this.#name} knows no leader.`);
     } else if (context.role !== 'leader') {
       if (this.forwarding.forward(origin, request, context.leader, now)) this.#counters.forwarded++;

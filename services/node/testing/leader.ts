@@ -65,6 +65,8 @@ export class LoneLeader {
       leader: nodeId(1),
       store: this.store,
       duties: this.duties,
+      term: 1,
+      giveLeaderEvidence: () => undefined,
       caughtUp: true,
       completeness: { reason: null, knowsRights: true },
       unapplied,

@@ -9,6 +9,7 @@ export const FAILURE_DETECTION = {
   // This is about three polls of a member's status.
   nodeSilenceMs: 500,
   pollsNodes: true,
+  hasParallelReads: false,
   // This leaves time for the probe that shows that a read is only slow.
   readStallMs: 3_000,
   // Followers of etcd may need some seconds to notice that their leader is gone.

@@ -62,6 +62,15 @@ export function addProxyMetrics(
   for (const [name, field, help] of ROUTER_METRICS) {
     metrics[metricTypeOf(name)](`relevo_proxy_${name}`, help, () => routerView()[field]);
   }
+  metrics.counter(
+    'relevo_proxy_linearizable_reads_total',
+    'Number of linearizable reads. The way `parallel` takes one round trip, and `read-index` takes two.',
+    () => [
+      { labels: { way: 'parallel' }, value: routerView().parallelReads },
+      { labels: { way: 'read-index' }, value: routerView().readIndexReads },
+    ],
+    ['way'],
+  );
   // etcd has this metric on its client port, so the proxy has it too. The nodes count the same watches.
   metrics.gauge('etcd_debugging_mvcc_watcher_total', 'Open watches.', () => routerView().watches);
 }

@@ -23,6 +23,7 @@ import type { ClientCalls } from './client-calls.js';
 import * as replies from './error-replies.js';
 import { exceedsLossLimit, mustWaitForMajority } from './lost-attempts.js';
 import { MonotonicReads } from './monotonic-reads.js';
+import { ParallelReads, type HeldReply } from './parallel-reads.js';
 import { ClientLink, PendingRequest, copyWithId } from './pending-request.js';
 import { classifyRequest, isIdempotent, type RequestType } from './request-type.js';
 
@@ -35,10 +36,11 @@ const PINNED_BYTES_MAX = 64 * 1024;
 
 export class Dispatcher {
   /** The counts since the start, for the metrics. */
-  readonly counters = { resends: 0, timedOut: 0 };
+  readonly counters = { resends: 0, timedOut: 0, parallelReads: 0, readIndexReads: 0 };
   /** The error text for requests while the proxy serves neither of two clusters, or else null. */
   twoClustersRefusal: string | null = null;
   readonly monotonicReads: MonotonicReads;
+  readonly parallelReads: ParallelReads;
   readonly #config: RouterConfig;
   readonly #rules: RouterRules;
   readonly #duties: Duties;
@@ -58,6 +60,7 @@ export class Dispatcher {
     report: Report,
   ) {
     this.monotonicReads = new MonotonicReads(rules, duties);
+    this.parallelReads = new ParallelReads(config, rules, duties.writes);
     this.#config = config;
     this.#rules = rules;
     this.#duties = duties;
@@ -72,6 +75,7 @@ export class Dispatcher {
       this.#sweepAt,
       this.#clients.proxySession.keepAliveAt,
       this.monotonicReads.deadline,
+      this.parallelReads.deadline,
     );
   }
 
@@ -96,6 +100,7 @@ export class Dispatcher {
     const { calls } = node.requests;
     const pending = calls.open.get(reply.id);
     if (pending === undefined) {
+      if (this.parallelReads.receivePong(node, reply)) return;
       // The attempt was abandoned, but its late reply shows that the node works.
       node.recordReply('write', now);
       node.recordReply('read', now);
@@ -140,6 +145,7 @@ export class Dispatcher {
    * event. Returns true if the limit for one event has left work undone.
    */
   processWaiting(now: number): boolean {
+    for (const held of this.parallelReads.takeDecided(now)) this.#endParallelRead(held, now);
     const isRefusing = this.#clients.isStopping || this.twoClustersRefusal !== null;
     const hasMoreToReject = isRefusing && this.#rejectUnsent(now);
     for (const pending of this.monotonicReads.takeBackInOutage(now)) this.#enqueue(pending, now);
@@ -208,6 +214,7 @@ export class Dispatcher {
     if (pending.attempts > 0) this.counters.resends += 1;
     this.#work.sent += 1;
     this.#work.bytes += pending.bytes;
+    pending.ping = this.parallelReads.pingFor(pending, node);
     node.requests.add(pending, now, this.#rules.nextAttemptId);
   }
 
@@ -282,6 +289,22 @@ export class Dispatcher {
   #receiveResult(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): void {
     node.requests.complete(pending);
     if (pending.isSettled) return;
+    if (reply.evidence === undefined) this.#settleOrRetry(node, pending, reply, now);
+    else this.parallelReads.hold({ follower: node, pending, reply }, now);
+  }
+
+  /** Without a confirmation, the same follower gets the read again, so that the followers still answer in turn. */
+  #endParallelRead(held: HeldReply, now: number): void {
+    const { follower, pending, reply } = held;
+    if (pending.isSettled) return;
+    if (this.parallelReads.isConfirmed(held))
+      this.#settleOrRetry(follower, pending, { ...reply, linearizable: true }, now);
+    else if (follower.hasRoom && this.#duties.reads.candidates('read').includes(follower))
+      this.#send(pending, follower, now);
+    else this.#enqueue(pending, now);
+  }
+
+  #settleOrRetry(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): void {
     const { proxySession } = this.#clients;
     if (
       !this.monotonicReads.accept(pending, reply, now) ||
@@ -306,6 +329,8 @@ export class Dispatcher {
     if (pending.request.kind === RequestKind.write) node.writes += 1;
     if (pending.type === 'write') node.leaderReplies += 1;
     else node.reads += 1;
+    if (reply.evidence !== undefined) this.counters.parallelReads += 1;
+    else if (isOk && pending.type === 'read') this.counters.readIndexReads += 1;
     const result = copyWithId(reply, pending.request.id);
     if (!isOk && this.#isOutcomeUnknown(pending, reply)) result.outcome = Outcome.unknown;
     this.#clients.settle(pending, result, now, node);

@@ -100,6 +100,14 @@ export class InFlightRequests implements AssignedNode {
     this.calls.batch.push(emptyRequest(PING_ID, RequestKind.ping));
   }
 
+  /** Asks a leader for its half of a parallel read. Returns the id of the ping. */
+  pingForEvidence(): number {
+    const ping = emptyRequest(this.calls.takeId(), RequestKind.ping);
+    ping.takesEvidence = true;
+    this.calls.batch.push(ping);
+    return ping.id;
+  }
+
   /** Restarts the waiting time of the node's reads or writes, if it has any. */
   restartWait(kind: 'read' | 'write', now: number): void {
     if (kind === 'read' && this.#readsWaitingSince !== Infinity) this.#readsWaitingSince = now;

@@ -1,6 +1,7 @@
 /**
- * What the router remembers about a request until it has a result. A pending request either waits in the election
- * queue, or is in flight at one node. Each time it is sent to a node is one *attempt*.
+ * What the router remembers about a request until it has a result. A pending request waits in the election queue, is in
+ * flight at one node, or has a reply that waits for the leader (parallel-reads.ts). Each time it is sent to a node is
+ * one *attempt*.
  *
  * A watch or a long range is a stream: its node sends several messages before the result. The client controls the flow
  * with *credit*, the number of messages that it will take. Times are milliseconds on the router's clock.
@@ -9,6 +10,7 @@ import {
   copyRequest,
   RequestKind,
   countedRequestBytes,
+  type ReadEvidence,
   type Reply,
   type Request,
 } from '#core/envelope/frames.js';
@@ -32,6 +34,20 @@ export interface LostConnection {
   readonly incarnation: string | undefined;
   /** This becomes true when the same process reports its state again. */
   hasNodeSurvived: boolean;
+}
+
+/** The leader's half of some parallel reads. Only parallel-reads.ts changes it. */
+export interface LeaderPing {
+  readonly node: number;
+  readonly id: number;
+  /** False during the event that created the ping. */
+  hasLeft: boolean;
+  /** The number of reads that share the ping. */
+  reads: number;
+  /** When the replies of followers stop waiting for the answer. It is Infinity while no reply waits. */
+  dueAt: number;
+  /** `none`: the leader is late or lost, or could give no evidence. */
+  answer: ReadEvidence | 'awaited' | 'none';
 }
 
 /** A client's connection. */
@@ -81,7 +97,7 @@ export class PendingRequest implements OutgoingCall {
   waitingSince = 0;
   /** When the current attempt was sent. */
   sentAt = 0;
-  /** The node of the current attempt. It is null while the request waits in the queue. */
+  /** The node of the current attempt. It is null while the request waits in the proxy. */
   node: AssignedNode | null = null;
   /** The id of the current attempt. Each attempt has its own id, so that replies to earlier attempts are ignored. */
   id = 0;
@@ -109,6 +125,8 @@ export class PendingRequest implements OutgoingCall {
   skipsLeader = false;
   /** The stale read that `request` repeats as a linearizable one while there is a leader (monotonic-reads.ts). */
   staleRequest: Request | null = null;
+  /** The ping that can confirm the current attempt, or null if that is no parallel read. */
+  ping: LeaderPing | null = null;
   /** The place after the last message of a stream, from which any node can resume it. */
   position: StoredPosition;
   /** The memory of a watch in the pool of the clients. The ports count the memory of all other requests. */
@@ -173,6 +191,7 @@ export function createFrame(pending: PendingRequest, now: number): Request {
     caller: request.caller,
     position: loadPosition(position),
     inProxySession: request.inProxySession,
+    takesEvidence: pending.ping === null ? undefined : true,
   };
 }
 

@@ -1,11 +1,13 @@
 /** A test bench: a router with scripted nodes and clients. It keeps everything that the router sends. */
 import { asAdmitted } from '#core/admission/admission.js';
+import { METHODS } from '#core/api/methods.js';
 import {
   emptyReply,
   NodeRole,
   Outcome,
   RequestKind,
   type NodeState,
+  type ReadEvidence,
   type Reply,
   type Request,
   type Welcome,
@@ -134,6 +136,13 @@ export class Bench {
     if (replies.length > 0) this.handle({ type: 'node-replies', node, replies });
   }
 
+  /** The same for the halves of parallel reads. By default, the evidence of any two nodes agrees. */
+  answerWithEvidence(node: number, overrides: Partial<ReadEvidence> = {}): void {
+    const evidence = { node, origin: 5, term: 1, index: 10, voters: [1, 2, 3], ...overrides };
+    const replies = this.takeSent(node).map(({ id }) => reply(id, { servedBy: node, evidence }));
+    this.handle({ type: 'node-replies', node, replies });
+  }
+
   counters(node: number): { reads: number; writes: number; inFlight: number } {
     const view = this.router.view().nodes.find((candidate) => candidate.id === node);
     if (view === undefined) throw new Error(`there is no node ${node}`);
@@ -220,6 +229,8 @@ export function write(id: number, sequence = id, overrides: Partial<Request> = {
 export function read(id: number, overrides: Partial<Request> = {}): Request {
   return { ...write(id, 0), kind: RequestKind.read, session: 0, lowestAwaited: 0, ...overrides };
 }
+
+export const range = (id: number): Request => read(id, { method: METHODS.Range.number });
 
 export const sequences = (requests: Request[]): number[] =>
   requests.map(({ sequence }) => sequence);

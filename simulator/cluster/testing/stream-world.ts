@@ -226,6 +226,8 @@ class World {
       leader: nodeId(1),
       store: this.#store,
       duties: null,
+      term: 1,
+      giveLeaderEvidence: () => undefined,
       caughtUp: true,
       completeness: { reason: null, knowsRights: true },
       unapplied: 0,

@@ -88,6 +88,21 @@ export const READ_BUGS: readonly Mutant[] = [
     },
   },
   {
+    name: 'parallel-read-unchecked',
+    what: "The proxy passes on a follower's value without comparing it with the leader's commit index.",
+    rule: 'router provesCurrent (parallel reads)',
+    source: 'dissertation, 6.4 (step 4)',
+    symptom: 'came after',
+    hunt: {
+      by: 'simulator',
+      rules: worldRules({ router: { provesCurrent: () => true } }),
+      course: {
+        ...FOLLOWERS_BEHIND,
+        fixed: { ...FOLLOWERS_BEHIND.fixed, stressesParallelReads: true },
+      },
+    },
+  },
+  {
     name: 'seen-revision-forgotten',
     what: 'A stale read returns an older revision than its caller has already seen.',
     rule: 'node hasRevision (session guarantees)',

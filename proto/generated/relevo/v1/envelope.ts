@@ -170,6 +170,12 @@ export interface Request {
    * only from a proxy.
    */
   inProxySession?: boolean | undefined;
+  /**
+   * The request is one half of a parallel read (docs/architecture.md), and its reply may have `Reply.evidence`. A
+   * follower may answer such a READ without asking the leader. A leader answers such a PING with its commit index. This
+   * is accepted only from a proxy.
+   */
+  takesEvidence?: boolean | undefined;
 }
 
 /**
@@ -228,7 +234,7 @@ export interface Reply {
   message: string;
   /** The id of the session that OPEN_SESSION has opened. */
   session: number;
-  /** The id of the node that answered, and whether it first asked for the commit index. */
+  /** The id of the node that answered, and whether the leader has confirmed that the answer is current. */
   servedBy: number;
   linearizable: boolean;
   /**
@@ -258,8 +264,25 @@ export interface Reply {
    * write was a retry. Ranges at the revision of the response can read them, and at the one before.
    */
   pairsOmitted?: boolean | undefined;
+  /**
+   * Only for a request with `takes_evidence`. A read with this field may be stale, until the proxy has compared it with
+   * the leader's evidence.
+   */
+  evidence?: ReadEvidence | undefined;
   /** The encoded response. It must stay the last field here, so that a long one can be sent without a copy. */
   payload: Uint8Array;
+}
+
+/** The state of a node at the moment of its reply. */
+export interface ReadEvidence {
+  node: number;
+  /** As in `NodeState`. */
+  origin: number;
+  term: number;
+  /** From a follower: the applied index. From a leader: the commit index, which is an entry of its own term. */
+  index: number;
+  /** Only from a leader: the voters of the newest membership in its log, committed or not. */
+  voters: number[];
 }
 
 /** The state of a node, as it reports it. */
@@ -522,6 +545,7 @@ function createBaseRequest(): Request {
     sameCaller: undefined,
     position: undefined,
     inProxySession: undefined,
+    takesEvidence: undefined,
   };
 }
 
@@ -568,6 +592,9 @@ export const Request: MessageFns<Request> = {
     }
     if (message.inProxySession !== undefined) {
       writer.uint32(104).bool(message.inProxySession);
+    }
+    if (message.takesEvidence !== undefined) {
+      writer.uint32(120).bool(message.takesEvidence);
     }
     return writer;
   },
@@ -695,6 +722,14 @@ export const Request: MessageFns<Request> = {
             }
 
             message.inProxySession = reader.bool();
+            continue;
+          }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.takesEvidence = reader.bool();
             continue;
           }
         }
@@ -1017,6 +1052,7 @@ function createBaseReply(): Reply {
     position: new Uint8Array(0),
     sameData: undefined,
     pairsOmitted: undefined,
+    evidence: undefined,
     payload: new Uint8Array(0),
   };
 }
@@ -1061,6 +1097,9 @@ export const Reply: MessageFns<Reply> = {
     }
     if (message.pairsOmitted !== undefined) {
       writer.uint32(112).bool(message.pairsOmitted);
+    }
+    if (message.evidence !== undefined) {
+      ReadEvidence.encode(message.evidence, writer.uint32(122).fork()).join();
     }
     if (message.payload.length !== 0) {
       writer.uint32(26).bytes(message.payload);
@@ -1185,6 +1224,14 @@ export const Reply: MessageFns<Reply> = {
             message.pairsOmitted = reader.bool();
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.evidence = ReadEvidence.decode(reader, reader.uint32());
+            continue;
+          }
           case 3: {
             if (tag !== 26) {
               break;
@@ -1192,6 +1239,110 @@ export const Reply: MessageFns<Reply> = {
 
             message.payload = reader.bytes();
             continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReadEvidence(): ReadEvidence {
+  return { node: 0, origin: 0, term: 0, index: 0, voters: [] };
+}
+
+export const ReadEvidence: MessageFns<ReadEvidence> = {
+  encode(message: ReadEvidence, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.node !== 0) {
+      writer.uint32(8).uint32(message.node);
+    }
+    if (message.origin !== 0) {
+      writer.uint32(16).uint64(message.origin);
+    }
+    if (message.term !== 0) {
+      writer.uint32(24).uint64(message.term);
+    }
+    if (message.index !== 0) {
+      writer.uint32(32).uint64(message.index);
+    }
+    if (message.voters.length !== 0) {
+      writer.uint32(42).fork();
+      for (const v of message.voters) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadEvidence {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadEvidence();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.node = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.origin = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.term = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.index = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag === 40) {
+              message.voters.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 42) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.voters.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {

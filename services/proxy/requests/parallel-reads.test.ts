@@ -1,0 +1,131 @@
+/** The proxy's side of parallel reads. simulator/cluster/parallel-reads.test.ts has the scenarios with real nodes. */
+import { NodeRole, RequestKind, type ReadEvidence } from '#core/envelope/frames.js';
+import { CLIENT, range, read, threeNodes, write, type Bench } from '../testing/bench.js';
+import { HOLD_MS_MAX, WAITING_READS_MAX } from './parallel-reads.js';
+
+const PARALLEL = { kind: RequestKind.read, takesEvidence: true };
+const READ_INDEX = { kind: RequestKind.read, takesEvidence: undefined };
+
+/** Node 2 has answered a read, and the leader has not. */
+function withHeldReply(request = range(1)): Bench {
+  const bench = threeNodes();
+  bench.request(CLIENT, request);
+  bench.answerWithEvidence(2);
+  return bench;
+}
+
+test.each([
+  [1, 2],
+  [2, 1],
+])('the client gets the value after the replies of the nodes %i and %i', (first, second) => {
+  const bench = threeNodes();
+  bench.request(CLIENT, range(7));
+  bench.answerWithEvidence(first);
+  expect(bench.takeAnswers(CLIENT)).toEqual([]);
+  expect(bench.router.view().inFlight).toBe(1);
+  bench.answerWithEvidence(second);
+  const answers = bench.takeAnswers(CLIENT);
+  expect(answers).toMatchObject([{ id: 7, servedBy: 2, linearizable: true }]);
+  expect(answers[0]?.evidence).toBeUndefined();
+  expect(bench.router.view()).toMatchObject({
+    inFlight: 0,
+    nodes: [{ reads: 0 }, { reads: 1 }, {}],
+  });
+});
+
+test.each<Partial<ReadEvidence>>([
+  { origin: 6 },
+  { term: 0 },
+  { term: 2 },
+  { index: 11 },
+  { node: 2 },
+  { voters: [1, 3, 4] },
+  { voters: [2, 3] },
+  { voters: [1, 2, 3, 4] },
+])('if the leader says %j, the same follower gets the read again', (evidence) => {
+  const bench = withHeldReply();
+  bench.answerWithEvidence(1, evidence);
+  expect(bench.takeAnswers(CLIENT)).toEqual([]);
+  expect(bench.takeSent(2)).toMatchObject([READ_INDEX]);
+});
+
+test.each<[string, (bench: Bench) => void]>([
+  ['gives no evidence', (bench) => bench.answerAll(1)],
+  ['is lost', (bench) => bench.handle({ type: 'node-lost', node: 1 })],
+  ['is replaced', (bench) => bench.state(3, { role: NodeRole.leader, leader: 3, term: 2 })],
+  ['is late', (bench) => bench.pass(HOLD_MS_MAX)],
+])('if the leader %s, the read uses ReadIndex, even while the proxy stops', (_, fail) => {
+  const bench = withHeldReply();
+  bench.handle({ type: 'stop' });
+  fail(bench);
+  expect(bench.takeAnswers(CLIENT)).toEqual([]);
+  expect(bench.takeSent(2)).toMatchObject([READ_INDEX]);
+});
+
+test('a read with little time keeps half of it for ReadIndex', () => {
+  const bench = withHeldReply({ ...range(1), timeoutMs: 20 });
+  bench.pass(10);
+  expect(bench.takeSent(2)).toMatchObject([{ ...READ_INDEX, timeoutMs: 10 }]);
+});
+
+test('the second attempt goes elsewhere if the follower is lost', () => {
+  const bench = withHeldReply();
+  bench.handle({ type: 'node-lost', node: 2 });
+  bench.answerAll(1);
+  expect(bench.takeSent(3)).toMatchObject([READ_INDEX]);
+});
+
+test('a cancelled read has no second attempt', () => {
+  const bench = withHeldReply();
+  bench.request(CLIENT, read(1, { kind: RequestKind.cancel }));
+  bench.answerAll(1);
+  expect(bench.takeAnswers(CLIENT)).toMatchObject([{ code: 'cancelled' }]);
+  expect(bench.takeSent(2)).toEqual([]);
+});
+
+test('no read waits for a late leader, until it has answered', () => {
+  const bench = withHeldReply();
+  bench.pass(HOLD_MS_MAX);
+  bench.answerAll(2);
+  bench.request(CLIENT, range(2));
+  expect(bench.takeSent(3)).toMatchObject([READ_INDEX]);
+  bench.answerWithEvidence(1);
+  bench.request(CLIENT, range(3));
+  expect(bench.takeSent(2)).toMatchObject([PARALLEL]);
+});
+
+test('a ping that is lost with its connection does not end parallel reads', () => {
+  const bench = withHeldReply();
+  bench.handle({ type: 'node-lost', node: 1 });
+  bench.elect(1);
+  bench.request(CLIENT, range(2));
+  expect(bench.takeSent(3)).toMatchObject([PARALLEL]);
+});
+
+test('300 reads that arrive together share one ping, up to a limit, and go to the followers in turn', () => {
+  const bench = threeNodes();
+  bench.request(CLIENT, ...Array.from({ length: 300 }, (_, at) => range(at + 1)));
+  expect(bench.takeSent(1)).toMatchObject([{ kind: RequestKind.ping, takesEvidence: true }]);
+  const sent = [bench.takeSent(2), bench.takeSent(3)];
+  expect(sent.map(({ length }) => length)).toEqual([150, 150]);
+  expect(sent.flat().filter(({ takesEvidence }) => takesEvidence)).toHaveLength(WAITING_READS_MAX);
+});
+
+test.each<[string, (bench: Bench) => void]>([
+  ['five voters', (bench) => bench.state(1, { role: NodeRole.leader, leader: 1, voters: 5 })],
+  ['a learner', (bench) => bench.state(2, { role: NodeRole.learner, leader: 1 })],
+  ['a write in flight', (bench) => bench.request(CLIENT, write(9))],
+])('with %s, the proxy does not try', (_, prepare) => {
+  const bench = threeNodes();
+  prepare(bench);
+  bench.request(CLIENT, range(1));
+  expect(bench.takeSent(2)).toMatchObject([READ_INDEX]);
+});
+
+test('the leader gets no ping in front of etcd, for a stale read, or for another method', () => {
+  const overEtcd = threeNodes({ hasParallelReads: false });
+  overEtcd.request(CLIENT, range(1));
+  const bench = threeNodes();
+  bench.request(CLIENT, { ...range(1), kind: RequestKind.staleRead }, read(2));
+  expect([overEtcd.takeSent(1), bench.takeSent(1)]).toEqual([[], []]);
+});

@@ -1,0 +1,164 @@
+/**
+ * A parallel read is a linearizable read in one round trip. With ReadIndex, the proxy asks a follower, and the follower
+ * then asks the leader. Here the proxy asks both at once:
+ *
+ *     proxy --- the read ---> follower     the value, its term, its applied index
+ *           --- a ping -----> leader       its term, its commit index, its voters
+ *
+ * Proof that the value is current. Both requests leave after the read has arrived. If both replies have the term T, and
+ * the two nodes are a majority of the voters, then no majority had voted in a later term when the read arrived. So no
+ * later leader had committed anything. The leader of T gives evidence only after it has committed an entry of T, so its
+ * commit index covers all that was committed before the read. The follower had applied that index when it took the
+ * value and checked the caller's rights. This is the argument of `isConfirmed` in core/raft/read-index.ts. It uses no
+ * clock, and nothing that the proxy remembers about the nodes.
+ *
+ * In any doubt, the read uses ReadIndex: the follower chooses that itself, or the proxy drops the value and asks again.
+ * Times are milliseconds on the router's clock, and affect only the speed.
+ */
+import { METHODS } from '#core/api/methods.js';
+import { NodeRole, type ReadEvidence, type Reply } from '#core/envelope/frames.js';
+import type { TrackedNode } from '../health.js';
+import type { RouterConfig } from '../types.js';
+import type { WriteRouting } from '../write-routing.js';
+import type { LeaderPing, PendingRequest } from './pending-request.js';
+
+/** A follower's reply waits this long for the leader's. Perhaps only the proxy has lost the leader. */
+export const HOLD_MS_MAX = 50;
+/** At most this many reads wait for pings. A follower gives evidence only with a few KiB, so this bounds the memory. */
+export const WAITING_READS_MAX = 128;
+
+/** Tests can replace these rules (rules.ts). */
+export const PARALLEL_READ_RULES = {
+  /** This saves wasted attempts: during a write, a follower is usually behind. The simulator also runs without it. */
+  isLikelyConfirmed: (node: TrackedNode, leader: TrackedNode): boolean =>
+    node.state?.role === NodeRole.follower &&
+    leader.state?.voters === 3 &&
+    leader.requests.writeCount === 0,
+  /** The answer to a ping that has left may be older than a write that ended before the read began. */
+  maySharePing: (hasLeft: boolean): boolean => !hasLeft,
+  /** Terms and indexes can be compared only within one `origin`: a wiped or restored cluster uses them again. */
+  provesCurrent: (follower: ReadEvidence, leader: ReadEvidence): boolean =>
+    follower.origin === leader.origin &&
+    follower.term === leader.term &&
+    isMajority([follower.node, leader.node], leader.voters) &&
+    follower.index >= leader.index,
+};
+
+function isMajority(nodes: readonly number[], voters: readonly number[]): boolean {
+  return 2 * voters.filter((voter) => nodes.includes(voter)).length > voters.length;
+}
+
+/** A follower's reply that the client must not get yet. */
+export interface HeldReply {
+  readonly follower: TrackedNode;
+  readonly pending: PendingRequest;
+  readonly reply: Reply;
+}
+
+export class ParallelReads {
+  readonly #config: RouterConfig;
+  readonly #rules: typeof PARALLEL_READ_RULES;
+  readonly #writes: WriteRouting;
+  /** The unanswered pings, oldest first. */
+  #pings: LeaderPing[] = [];
+  #held: HeldReply[] = [];
+
+  constructor(config: RouterConfig, rules: typeof PARALLEL_READ_RULES, writes: WriteRouting) {
+    this.#config = config;
+    this.#rules = rules;
+    this.#writes = writes;
+  }
+
+  get heldCount(): number {
+    return this.#held.length;
+  }
+
+  /** When `takeDecided` is due, unless the leader answers. */
+  get deadline(): number {
+    return this.#pings.reduce((earliest, { dueAt }) => Math.min(earliest, dueAt), Infinity);
+  }
+
+  /**
+   * Call it before each attempt of a request. Returns the ping that can confirm the reply of `node`, or null if the
+   * attempt is no parallel read. The reads of one event share a ping.
+   */
+  pingFor(pending: PendingRequest, node: TrackedNode): LeaderPing | null {
+    const { leader } = this.#writes;
+    if (leader === null || !this.#isWorthTrying(pending, node, leader)) return null;
+    let ping = this.#pings.at(-1);
+    if (ping === undefined || !this.#rules.maySharePing(ping.hasLeft)) {
+      const id = leader.requests.pingForEvidence();
+      ping = { node: leader.id, id, hasLeft: false, reads: 0, dueAt: Infinity, answer: 'awaited' };
+      this.#pings.push(ping);
+    }
+    ping.reads += 1;
+    return ping;
+  }
+
+  /** Call it at the end of each event, before its requests leave. */
+  endEvent(): void {
+    const newest = this.#pings.at(-1);
+    if (newest !== undefined) newest.hasLeft = true;
+  }
+
+  /** Returns false if the reply is not for one of the pings. */
+  receivePong(node: TrackedNode, { id, evidence }: Reply): boolean {
+    const ping = this.#pings.find((each) => each.id === id && each.node === node.id);
+    if (ping === undefined) return false;
+    ping.answer = evidence ?? 'none';
+    this.#pings = this.#pings.filter((each) => each !== ping);
+    return true;
+  }
+
+  /** Keeps a follower's reply until `takeDecided` returns it. The read keeps half of its time for a second attempt. */
+  hold(held: HeldReply, now: number): void {
+    const { ping, deadline } = held.pending;
+    if (ping?.answer === 'awaited') {
+      ping.dueAt = Math.min(ping.dueAt, now + HOLD_MS_MAX, (now + deadline) / 2);
+      // The payload is a view, and would keep its whole message in memory.
+      const reply = { ...held.reply, payload: new Uint8Array(held.reply.payload) };
+      this.#held.push({ ...held, reply });
+    } else this.#held.push(held);
+  }
+
+  /** Call it after each event. Returns the replies that no longer wait. Ask `isConfirmed` for each of them. */
+  takeDecided(now: number): readonly HeldReply[] {
+    if (this.#pings.length > 0) this.#giveUpPings(now);
+    if (this.#held.length === 0) return [];
+    const decided = this.#held.filter((held) => !isWaiting(held));
+    this.#held = this.#held.filter(isWaiting);
+    return decided;
+  }
+
+  isConfirmed({ pending: { ping }, reply: { evidence } }: HeldReply): boolean {
+    if (evidence === undefined || typeof ping?.answer !== 'object') return false;
+    return this.#rules.provesCurrent(evidence, ping.answer);
+  }
+
+  /** A late ping stays in the list, so that no further read waits for this leader until it answers. */
+  #giveUpPings(now: number): void {
+    const leader = this.#writes.leader?.id;
+    for (const ping of this.#pings) {
+      if (ping.node === leader && now < ping.dueAt) continue;
+      ping.answer = 'none';
+      ping.dueAt = Infinity;
+    }
+    this.#pings = this.#pings.filter(({ node }) => node === leader);
+  }
+
+  #isWorthTrying(pending: PendingRequest, node: TrackedNode, leader: TrackedNode): boolean {
+    const { type, request, attempts } = pending;
+    const isNewRange = type === 'read' && request.method === METHODS.Range.number && attempts === 0;
+    return (
+      isNewRange &&
+      this.#config.hasParallelReads &&
+      this.#rules.isLikelyConfirmed(node, leader) &&
+      this.#pings.every(({ answer }) => answer === 'awaited') &&
+      this.#pings.reduce((sum, { reads }) => sum + reads, 0) < WAITING_READS_MAX
+    );
+  }
+}
+
+function isWaiting({ pending }: HeldReply): boolean {
+  return pending.ping?.answer === 'awaited';
+}

@@ -152,14 +152,26 @@ export class Replica {
     const catchUp = new CatchUp({ config, ports, raft, storage });
     const entryEvents = new EntryEvents(config.nodeId, raft, ports);
     const catchUpEvents = new CatchUpEvents(raft, ports);
-    const base = { config, ports, counters, raft, storage, stepRaft, catchUp, entryEvents };
     const work = new EventWork(state.counter);
     const requests = new RequestHandler(config, ports, counters, () => this.cluster.describe());
     const { reads, writes } = requests;
     const stateCheck = new StateCheck(config.nodeId, snapshotHash);
-    const snapshots = new Snapshots({ ...base, stateCheck });
+    const snapshots = new Snapshots({
+      config,
+      ports,
+      counters,
+      raft,
+      catchUp,
+      stepRaft,
+      storage,
+      stateCheck,
+    });
     const membership = initialMembership(recovered);
-    const applier = new Applier({ ...base, writes, snapshots }, store, membership);
+    const applier = new Applier(
+      { config, counters, raft, storage, snapshots, entryEvents, writes },
+      store,
+      membership,
+    );
     const completeness = new Completeness(config.nodeId, identity.storeId, raft, applier);
     completeness.onAppended(entries);
     const founding = new Founding(config, raft, (node) => this.nameOf(node));
@@ -167,17 +179,36 @@ export class Replica {
     const members = new Members(config, identity.storeId);
     members.onAppended(entries, store.appliedIndex);
     const records = new MemberRecords(config, identity.storeId, members.connected);
-    const modules = { ...base, applier, work, requests, members, health };
-    const leadership = new Leadership({ ...modules, records, writes });
-    const transfers = new Transfers(base);
+    const leadership = new Leadership({
+      config,
+      ports,
+      counters,
+      raft,
+      catchUp,
+      applier,
+      records,
+      writes,
+    });
+    const transfers = new Transfers({ config, raft, stepRaft });
     const cluster = createClusterContext(this, members, transfers, () => this.#now);
 
     this.cluster = cluster;
-    this.#memberChanges = new MemberChanges({ ...modules, writes, cluster, transfers });
+    this.#memberChanges = new MemberChanges({
+      config,
+      ports,
+      raft,
+      stepRaft,
+      applier,
+      members,
+      requests,
+      writes,
+      cluster,
+      transfers,
+    });
     this.identity = identity;
     this.raft = raft;
     this.storage = storage;
-    this.peerPolicy = new PeerPolicy(modules);
+    this.peerPolicy = new PeerPolicy({ config, raft, applier, members, health });
     this.#commitAtStart = raft.commitIndex;
     this.#config = config;
     this.#ports = ports;
@@ -189,15 +220,41 @@ export class Replica {
     this.#health = health;
     this.#stateCheck = stateCheck;
     this.#leadership = leadership;
-    this.#driver = new RaftDriver({ ...modules, leadership, catchUpEvents });
+    this.#driver = new RaftDriver({
+      ports,
+      counters,
+      work,
+      raft,
+      storage,
+      applier,
+      requests,
+      members,
+      health,
+      leadership,
+      entryEvents,
+      catchUpEvents,
+    });
     this.#entryEvents = entryEvents;
     this.#catchUpEvents = catchUpEvents;
     this.#snapshots = snapshots;
     this.#memberRecords = records;
-    this.#snapshotInstall = new SnapshotInstall({ ...modules, reads }, incoming);
-    this.#acknowledgements = new Acknowledgements(modules);
-    this.#shutdown = new Shutdown({ ...modules, backlog: this.#backlog });
-    this.#checkDivergence = () => guardAgainstDivergence({ ...modules, stateCheck, reads });
+    this.#snapshotInstall = new SnapshotInstall(
+      { config, ports, counters, stepRaft, applier, reads, health },
+      incoming,
+    );
+    this.#acknowledgements = new Acknowledgements({ config, raft, storage, applier });
+    this.#shutdown = new Shutdown({
+      config,
+      raft,
+      stepRaft,
+      storage,
+      health,
+      backlog: this.#backlog,
+      requests,
+      entryEvents,
+    });
+    this.#checkDivergence = () =>
+      guardAgainstDivergence({ ports, raft, stepRaft, stateCheck, health, reads });
     const asksToLead = config.asksToLead && !identity.askedToLead;
     this.#firstLeadership = asksToLead ? new FirstLeadership(identity) : null;
 

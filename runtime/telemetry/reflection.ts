@@ -4,7 +4,10 @@ import { fileURLToPath } from 'node:url';
 import type { Server } from '@grpc/grpc-js';
 import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
 import { ReflectionService } from '@grpc/reflection';
-import descriptor, { type IFileDescriptorProto } from 'protobufjs/ext/descriptor/index.js';
+import descriptor, {
+  type IDescriptorProto,
+  type IFileDescriptorProto,
+} from 'protobufjs/ext/descriptor/index.js';
 
 /** The .proto files that define the services of etcd. */
 export const ETCD_FILES = ['rpc', 'lock', 'election'].map((name) => `etcd/${name}.proto`);
@@ -37,13 +40,28 @@ function withImports(encodedFiles: readonly Buffer[]): Buffer[] {
     (bytes) => FileDescriptorProto.decode(bytes) as IFileDescriptorProto,
   );
   return files.map((file) => {
-    const declarations = JSON.stringify([file.messageType, file.service]);
+    const types = typesUsedBy(file);
     const imported = files.filter(
-      (other) => other !== file && declarations.includes(`${other.package}.`),
+      (other) => other !== file && types.some((type) => type.startsWith(`${other.package}.`)),
     );
     const dependency = imported.map(({ name }) => name);
     return Buffer.from(FileDescriptorProto.encode({ ...file, dependency }).finish());
   });
+}
+
+/** Returns the types of all fields and methods. A type of another package has its full name: `mvccpb.KeyValue`. */
+function typesUsedBy({ messageType = [], service = [] }: IFileDescriptorProto): string[] {
+  const methodTypes = service
+    .flatMap(({ method = [] }) => method)
+    .flatMap(({ inputType = '', outputType = '' }) => [inputType, outputType]);
+  // A full name may begin with a dot.
+  return [...messageType.flatMap(fieldTypes), ...methodTypes].map((type) =>
+    type.replace(/^\./, ''),
+  );
+}
+
+function fieldTypes({ field = [], nestedType = [] }: IDescriptorProto): string[] {
+  return [...field.map(({ typeName = '' }) => typeName), ...nestedType.flatMap(fieldTypes)];
 }
 
 /**

@@ -6,11 +6,11 @@ import { checkArguments } from './argument-checks.js';
 import { RelevoError } from './error.js';
 import type { Leases } from './leases.js';
 import {
-  isClientClosed,
   OLDEST,
   selectCandidates,
   waitForChange,
   acquire,
+  type ClientLocks,
   type LockOptions,
   type Ownership,
 } from './ownership.js';
@@ -32,21 +32,23 @@ export class Election {
   readonly name: string;
   readonly #keys: Keys;
   readonly #leases: Leases;
+  readonly #locks: ClientLocks;
 
   /** @internal */
-  constructor(keys: Keys, leases: Leases, name: string) {
+  constructor(keys: Keys, leases: Leases, locks: ClientLocks, name: string) {
     // This throws for an invalid name.
     selectCandidates(name);
     this.name = name;
     this.#keys = keys;
     this.#leases = leases;
+    this.#locks = locks;
   }
 
   /** Resolves when this candidate leads. To resign, call `release` on the result. */
   async campaign(value: Data, options: LockOptions = {}): Promise<Leadership> {
     const { name } = this;
     const ownership = await acquire(
-      { keys: this.#keys, leases: this.#leases, name, value: copyData(value) },
+      { keys: this.#keys, leases: this.#leases, locks: this.#locks, name, value: copyData(value) },
       options,
     );
     const proclaim: Leadership['proclaim'] = async (newValue, callOptions) => {
@@ -82,7 +84,7 @@ export class Election {
     const { signal = new AbortController().signal } = options;
     const candidates = selectCandidates(this.name);
     // After `close`, a new observer must throw, like a new watch.
-    const wasOpenAtStart = !isClientClosed(this.#leases);
+    const wasOpenAtStart = !this.#locks.isClosed;
     try {
       let lastFingerprint: string | null = null;
       while (true) {
@@ -100,7 +102,7 @@ export class Election {
         lastFingerprint = fingerprint;
       }
     } catch (error) {
-      const isStopped = signal.aborted || (wasOpenAtStart && isClientClosed(this.#leases));
+      const isStopped = signal.aborted || (wasOpenAtStart && this.#locks.isClosed);
       if (!isStopped) throw error;
     }
   }

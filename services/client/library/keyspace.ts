@@ -14,6 +14,7 @@ import {
   tryAcquire,
   acquire,
   runAsOwner,
+  type ClientLocks,
   type HeldLock,
   type LockOptions,
   type Ownership,
@@ -43,6 +44,8 @@ export abstract class Keyspace {
   abstract readonly lease: Leases;
   /** @internal */
   abstract readonly updates: Updates;
+  /** @internal */
+  abstract readonly locks: ClientLocks;
 
   abstract namespace(prefix: Data): Keys;
 
@@ -213,7 +216,7 @@ export abstract class Keyspace {
 
   /** Returns a handle for the election with this name. It sends no request. */
   election(this: Keys & Keyspace, name: string): Election {
-    return new Election(this, this.lease, name);
+    return new Election(this, this.lease, this.locks, name);
   }
 }
 
@@ -224,7 +227,7 @@ async function takeLock(
   workOrOptions: LockOptions | ((lock: HeldLock) => unknown),
   options: LockOptions,
 ): Promise<unknown> {
-  const candidacy = { keys, leases: keys.lease, name, value: ownHolderName() };
+  const candidacy = { keys, leases: keys.lease, locks: keys.locks, name, value: ownHolderName() };
   if (typeof workOrOptions !== 'function') return take(candidacy, workOrOptions);
   const lock = await take(candidacy, options);
   return lock && runAsOwner(candidacy, lock, workOrOptions);

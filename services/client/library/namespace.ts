@@ -6,6 +6,7 @@ import { checkArguments } from './argument-checks.js';
 import { fullKeys, fullPrefixes, toFullKey } from './full-keys.js';
 import { Keyspace } from './keyspace.js';
 import type { Leases } from './leases.js';
+import type { ClientLocks } from './ownership.js';
 import { toWireBytes, endOfPrefix, toKeyRange, toSelector } from './requests.js';
 import { toDeleteChange, toPutChange, withKey } from './results.js';
 import { KEYS_SIGNATURES } from './signatures.js';
@@ -50,6 +51,8 @@ export class Namespace extends Keyspace implements Keys {
   readonly lease: Leases;
   /** @internal */
   readonly updates: Updates;
+  /** @internal */
+  readonly locks: ClientLocks;
   readonly #parent: Keys;
   readonly #prefix: Uint8Array;
 
@@ -58,6 +61,7 @@ export class Namespace extends Keyspace implements Keys {
     super();
     this.lease = parent.lease;
     this.updates = parent.updates;
+    this.locks = parent.locks;
     this.#parent = parent;
     this.#prefix = Buffer.from(asBytes(toWireBytes(prefix)));
     fullPrefixes.set(this, toFullKey(parent, this.#prefix));

@@ -56,6 +56,7 @@ export type HeldLock = Omit<Ownership, 'release' | keyof AsyncDisposable>;
 export interface Candidacy {
   readonly keys: Pick<Keys, 'txn' | 'range' | 'watch'>;
   readonly leases: Leases;
+  readonly locks: ClientLocks;
   readonly name: string;
   readonly value: Data;
 }
@@ -69,43 +70,36 @@ const WITHDRAW_TIMEOUT_MS = 1_000;
 /** The pause before a waiter enters again. */
 const RETRY_MS = 200;
 
-/** What `close` must end or wait for. */
-class ClientLocks {
-  isClosed = false;
+/** The locks and elections of a client and its namespaces: what `close` must end or wait for. */
+export class ClientLocks {
   readonly waits = new Set<AbortController>();
   readonly functions = new Set<Promise<unknown>>();
   readonly candidates = new Set<Candidate>();
+  #isClosed = false;
+
+  /** Whether the client closes, or has closed. */
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /**
+   * Ends the waits, and signals the owners. Returns the `functions` that still run under a lock, and `release`, which
+   * revokes the leases. Call that after the functions and the writes in flight have ended. Until then, the leases are
+   * renewed.
+   */
+  close() {
+    this.#isClosed = true;
+    for (const wait of this.waits) wait.abort();
+    const revocations = [...this.candidates].map((candidate) => Candidate.handleClose(candidate));
+    return {
+      functions: [...this.functions],
+      release: () => Promise.allSettled(revocations.map((revoke) => revoke())),
+    };
+  }
 }
 
-/** A client and its namespaces share one `Leases`. */
-const clients = new WeakMap<Leases, ClientLocks>();
-
-function locksOf(leases: Leases): ClientLocks {
-  const locks = clients.get(leases) ?? new ClientLocks();
-  clients.set(leases, locks);
-  return locks;
-}
-
-/**
- * Ends the waits of a client that closes, and signals its owners. Returns the `functions` that still run under a lock, and `release`,
- * which revokes the leases. Call that after the functions and the writes in flight have ended. Until then, the leases are renewed.
- */
-export function endCandidacies(leases: Leases) {
-  const locks = locksOf(leases);
-  locks.isClosed = true;
-  for (const wait of locks.waits) wait.abort();
-  const revocations = [...locks.candidates].map((candidate) => Candidate.handleClose(candidate));
-  return {
-    functions: [...locks.functions],
-    release: () => Promise.allSettled(revocations.map((revoke) => revoke())),
-  };
-}
-
-/** Whether the client of these leases closes, or has closed. */
-export const isClientClosed = (leases: Leases): boolean => locksOf(leases).isClosed;
-
-function throwIfClosed({ leases, name }: Candidacy): void {
-  if (!isClientClosed(leases)) return;
+function throwIfClosed({ locks, name }: Candidacy): void {
+  if (!locks.isClosed) return;
   throw new RelevoError('closed', 'not-done', `the client was closed before it won ${name}`);
 }
 
@@ -125,7 +119,7 @@ export async function tryAcquire(
 
 /** A candidate owns nothing yet. So if an outage has cost it its lease, or has made a call fail, it enters again. */
 async function compete(candidacy: Candidacy, options: LockOptions, shouldWait: boolean) {
-  const { leases, name } = candidacy;
+  const { locks, name } = candidacy;
   // This throws for an invalid name, before a lease is granted.
   selectCandidates(name);
   throwIfClosed(candidacy);
@@ -136,7 +130,7 @@ async function compete(candidacy: Candidacy, options: LockOptions, shouldWait: b
     wait.signal,
     () => `${name} was not won`,
   );
-  const { waits } = locksOf(leases);
+  const { waits } = locks;
   waits.add(wait);
   let candidate: Candidate | undefined;
   try {
@@ -198,7 +192,7 @@ export async function runAsOwner(
   work: (lock: HeldLock) => unknown,
 ): Promise<unknown> {
   throwIfClosed(candidacy);
-  const { functions } = locksOf(candidacy.leases);
+  const { functions } = candidacy.locks;
   // `work` begins only when it is listed, because it may call `close` at once.
   const running = Promise.resolve().then(async () => {
     const result = await work(lock);
@@ -258,8 +252,8 @@ class Candidate implements Ownership {
     this.lease = lease;
     this.#candidacy = candidacy;
     this.#deadline = deadline;
-    const { leases } = candidacy;
-    locksOf(leases).candidates.add(this);
+    const { leases, locks } = candidacy;
+    locks.candidates.add(this);
     this.#keepAlive = leases.keepAlive(lease, leftMs);
     void this.#keepAlive.ended.then((error) => {
       if (error === null) return;
@@ -365,7 +359,7 @@ class Candidate implements Ownership {
   }
 
   async release(options: CallOptions = {}): Promise<void> {
-    if (isClientClosed(this.#candidacy.leases)) return;
+    if (this.#candidacy.locks.isClosed) return;
     this.#endOwnership('it was released');
     try {
       await this.#candidacy.leases.revoke(this.lease, options);
@@ -433,8 +427,8 @@ class Candidate implements Ownership {
   }
 
   #endOwnership(reason: string, code = 'not-owner'): void {
-    const { leases, name } = this.#candidacy;
-    locksOf(leases).candidates.delete(this);
+    const { locks, name } = this.#candidacy;
+    locks.candidates.delete(this);
     this.#keepAlive.stop();
     const error = new RelevoError(code, 'refused', `this client does not own ${name}: ${reason}`);
     this.#ownershipEnded.abort(error);

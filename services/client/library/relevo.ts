@@ -16,7 +16,7 @@ import { Keyspace } from './keyspace.js';
 import { LeaseCalls, type Leases } from './leases.js';
 import { Login } from './login.js';
 import { Namespace } from './namespace.js';
-import { endCandidacies } from './ownership.js';
+import { ClientLocks } from './ownership.js';
 import {
   copyData,
   toWireBytes,
@@ -101,6 +101,8 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   readonly cluster: ClusterCalls;
   /** @internal */
   readonly updates: Updates;
+  /** @internal */
+  readonly locks = new ClientLocks();
   readonly #calls: Calls;
   readonly #login: Login | null;
 
@@ -347,7 +349,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
    * expires after its time to live. If `close` is called several times, the latest deadline applies to all callers.
    */
   close(timeoutMs: number = CLOSE_TIMEOUT_MS): Promise<void> {
-    const { functions, release } = endCandidacies(this.lease);
+    const { functions, release } = this.locks.close();
     const isIdle = functions.length + this.updates.pending.length === 0;
     // A function may begin more updates.
     const work = isIdle

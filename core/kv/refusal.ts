@@ -5,7 +5,8 @@
  */
 import { asPrefix } from './data/key-range.js';
 import type { ByteString, KeyRange, LeaseId, RefusalCode, Refused } from './types.js';
-import { quoteKey, quoteText } from './text/descriptions.js';
+import { quoteKey } from './text/descriptions.js';
+import { quoteText } from '../text/safe-text.js';
 
 export function refused(code: RefusalCode, message: string): Refused {
   return { kind: 'refused', code, message };

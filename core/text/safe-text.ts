@@ -6,6 +6,8 @@
 /** The characters that a terminal or a log reader interprets: C0, C1, direction marks, invisible characters and line separators. */
 const CONTROL = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
+/** Longer keys and names are truncated in a message. */
+const QUOTED_LENGTH_MAX = 80;
 
 /** Returns the escape sequence for one character. */
 type Notation = (character: string) => string;
@@ -37,6 +39,19 @@ export const printableLine = (text: string): string => escape(text, shortNotatio
 
 /** Like `printableLine`, but keeps the characters in `kept`. */
 export const printable = (text: string, kept = '\n'): string => escape(text, shortNotation, kept);
+
+/**
+ * Quotes a key, a value or a name for a message, and escapes its control characters. A long text ends with `...`. The
+ * result is always a complete JSON string, so a program can tell where it ends, as `RelevoError.reason` does.
+ */
+export function quoteText(text: string): string {
+  let content = '';
+  for (const character of text) {
+    if (content.length >= QUOTED_LENGTH_MAX) return `"${content}..."`;
+    content += escapeControl(JSON.stringify(character)).slice(1, -1);
+  }
+  return `"${content}"`;
+}
 
 /** Whether the text is the content of a PEM file, also in base64. People give that by mistake where a path is expected. */
 export function isPem(text: string): boolean {

@@ -8,7 +8,7 @@ import { ROOT } from '../auth/auth.js';
 import { roleNotFound, userNotFound, refused } from '../refusal.js';
 import { ACCESSES, type Permission } from '../types.js';
 import type { QueryDefinition } from './definition.js';
-import { quoteText } from '../text/descriptions.js';
+import { quoteText } from '../../text/safe-text.js';
 
 /** What etcd shows for the role root, whatever was granted to it. */
 const ROOT_PERMISSION: Permission = { key: '', end: '\0', access: 'read-write' };

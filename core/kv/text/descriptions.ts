@@ -7,12 +7,11 @@ import { toText, toBytes } from './conversions.js';
 import { readableKey, readableValue } from './readable-bytes.js';
 import type { ByteString, KeyRange, Refused } from '../types.js';
 import { asPrefix } from '../data/key-range.js';
-import { escapeControl } from '../../text/safe-text.js';
+import { quoteText } from '../../text/safe-text.js';
 
 /** Longer values are truncated in a description. */
 const VALUE_BYTES_MAX = 60;
-/** Longer keys and names are truncated in a message. */
-const QUOTED_LENGTH_MAX = 80;
+/** A longer key that is not UTF-8 is truncated in a message. */
 const HEX_BYTES_MAX = 32;
 /** Longer keys are truncated in the audit log, so that one key cannot fill the line of a transaction. */
 const AUDITED_KEY_BYTES_MAX = 512;
@@ -66,10 +65,4 @@ export function quoteKey(key: ByteString): string {
   if (text !== null) return quoteText(text);
   const bytes = [...toBytes(key.slice(0, HEX_BYTES_MAX))];
   return `${bytes.map((byte) => byte.toString(16).padStart(2, '0')).join('')} (hexadecimal)`;
-}
-
-/** Quotes untrusted text for a message, and escapes the control characters that a terminal would execute. */
-export function quoteText(text: string): string {
-  const quoted = escapeControl(JSON.stringify(text.slice(0, QUOTED_LENGTH_MAX)));
-  return quoted.length <= QUOTED_LENGTH_MAX ? quoted : `${quoted.slice(0, QUOTED_LENGTH_MAX)}...`;
 }

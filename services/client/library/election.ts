@@ -2,6 +2,7 @@
  * Implements `client.election`, with which applications elect a leader among themselves. It has nothing to do with
  * Raft's elections: it is a lock (`ownership.ts`) whose owner publishes a value, such as its address.
  */
+import { quoteText } from '#core/text/safe-text.js';
 import { checkArguments } from './argument-checks.js';
 import { RelevoError } from './error.js';
 import type { Leases } from './leases.js';
@@ -60,7 +61,11 @@ export class Election {
       } as const;
       const txn = { compares: [ownership.isOwner], success: [put] };
       if ((await this.#keys.txn(txn, callOptions)).succeeded) return;
-      throw new RelevoError('not-owner', 'refused', `this client no longer leads ${name}`);
+      throw new RelevoError(
+        'not-owner',
+        'refused',
+        `this client no longer leads ${quoteText(name)}`,
+      );
     };
     return Object.assign(ownership, { proclaim });
   }

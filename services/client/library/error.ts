@@ -11,6 +11,9 @@ export type FailureOutcome = 'not-done' | 'refused' | 'unknown';
 /** The codes of the server, and those of the library itself. */
 export type RelevoErrorCode = ErrorCode | 'closed' | 'conflict' | 'not-owner' | 'plaintext';
 
+/** Matches a whole JSON string, or a semicolon outside of one. So put a user's text into a reason with `quoteText`. */
+const STRING_OR_SEMICOLON = /"[^"\\]*(?:\\.[^"\\]*)*"|;/g;
+
 export class RelevoError extends Error {
   override readonly name = 'RelevoError';
   /** A `RelevoErrorCode`. The type is open, because a newer server may have more codes. */
@@ -26,10 +29,15 @@ export class RelevoError extends Error {
     if (requestId !== undefined) this.requestId = requestId;
   }
 
-  /** What went wrong. A message has the form `REASON` or `REASON; ADVICE`, also if it comes from a server. */
+  /**
+   * What went wrong. A message has the form `REASON` or `REASON; ADVICE`, also if it comes from a server. Keys, values
+   * and names stand in double quotes, and a semicolon in them does not end the reason.
+   */
   get reason(): string {
-    const end = this.message.indexOf(';');
-    return end === -1 ? this.message : this.message.slice(0, end);
+    const separator = [...this.message.matchAll(STRING_OR_SEMICOLON)].find(
+      ([found]) => found === ';',
+    );
+    return this.message.slice(0, separator?.index);
   }
 
   /** The rest of the message, which says what to do next. It may be empty. */

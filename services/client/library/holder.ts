@@ -1,12 +1,9 @@
 /** Says who holds a lock. A lock's key has the holder's name as its value, which has no effect on who wins. */
 import { hostname } from 'node:os';
 import process from 'node:process';
-import { escapeControl } from '#core/text/safe-text.js';
+import { quoteText } from '#core/text/safe-text.js';
 import { decodeUtf8 } from './results.js';
 import type { Pair } from './types.js';
-
-/** The value of an election may be a whole document. */
-const QUOTED_LENGTH_MAX = 100;
 
 /** Returns the value of this process's lock keys, such as `web-1 pid 1234`. */
 export const ownHolderName = (): string => `${hostname()} pid ${process.pid}`;
@@ -21,19 +18,13 @@ export const isCandidate = ({ keyText, lease }: Pair): boolean =>
  */
 export function describeHolder(name: string, pair: Pair): string {
   const { keyText, value, lease } = pair;
-  const blocks = `blocks ${name}, because each key below ${name}/ counts as a candidate`;
+  const blocks = `blocks ${quoteText(name)}, because each key below ${quoteText(`${name}/`)} counts as a candidate`;
   if (!isCandidate(pair))
-    return `the key ${quote(keyText)} ${blocks}; choose another name, such as locks/${name}`;
+    return `the key ${quoteText(keyText)} ${blocks}; choose another name, such as locks/${name}`;
   // etcd's clients leave the value empty.
   const holderName = decodeUtf8(value) ?? '';
-  const holder = holderName === '' ? `the client with the lease ${lease}` : quote(holderName);
+  const holder = holderName === '' ? `the client with the lease ${lease}` : quoteText(holderName);
   const held = keyText.slice(0, keyText.lastIndexOf('/'));
-  if (held === name) return `${holder} holds ${name}`;
-  return `${holder} holds ${quote(held)}, which ${blocks}; to keep them apart, use a name such as ${name}/main`;
-}
-
-/** Shortens and escapes another client's text. A semicolon in it would end the `reason` of an error. */
-function quote(text: string): string {
-  const short = text.length > QUOTED_LENGTH_MAX ? `${text.slice(0, QUOTED_LENGTH_MAX)}...` : text;
-  return escapeControl(JSON.stringify(short)).replaceAll(';', '\\u003b');
+  if (held === name) return `${holder} holds ${quoteText(name)}`;
+  return `${holder} holds ${quoteText(held)}, which ${blocks}; to keep them apart, use a name such as ${name}/main`;
 }

@@ -110,14 +110,14 @@ describe('a lock', () => {
       await relevo.election('job').campaign('ada');
       void relevo.lock('job').catch(() => undefined);
       await untilCandidates(2);
-      await expect(relevo.lock('job', { timeoutMs: 500 })).rejects.toThrow('"ada" holds job');
+      await expect(relevo.lock('job', { timeoutMs: 500 })).rejects.toThrow('"ada" holds "job"');
     }));
 
   test("shortens and escapes a hostile holder's name", () =>
     withSteppedClock(async () => {
       await relevo.election('job').campaign(`\x1b[2J\n\u202e"; run this${'!'.repeat(9_999)}`);
       await expect(relevo.lock('job', { timeoutMs: 500 })).rejects.toMatchObject({
-        reason: expect.stringMatching(/^[ -~]{1,200} holds job$/) as string,
+        reason: expect.stringMatching(/^[ -~]{1,200} holds "job"$/) as string,
         advice: '',
       });
     }));
@@ -128,7 +128,7 @@ describe('a lock', () => {
       const waiting = relevo.lock('job', { timeoutMs: 500 });
       await untilCandidates(2);
       node.cutOff = true;
-      await expect(waiting).rejects.toMatchObject({ message: 'job was not won within 500 ms' });
+      await expect(waiting).rejects.toMatchObject({ message: '"job" was not won within 500 ms' });
     }));
 
   test('is not won by a candidate whose key was deleted while it waited', async () => {
@@ -185,7 +185,7 @@ describe('a lock', () => {
 
   test.each([undefined, 600])('names an ordinary key that blocks it; ttl: %s', async (ttl) => {
     await relevo.put('job/name', 'Ada', { ttl });
-    await expect(relevo.lock('job')).rejects.toThrow('the key "job/name" blocks job');
+    await expect(relevo.lock('job')).rejects.toThrow('the key "job/name" blocks "job"');
     await expect(relevo.tryLock('job')).rejects.toMatchObject({ code: 'key-in-use' });
     expect(await candidates()).toBe(1);
   });

@@ -5,6 +5,7 @@
  */
 import { inspect } from 'node:util';
 import { KEY_IN_USE } from '#core/api/errors.js';
+import { quoteText } from '#core/text/safe-text.js';
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { Deadline } from './deadline.js';
 import { hasCode, RelevoError } from './error.js';
@@ -100,7 +101,11 @@ export class ClientLocks {
 
 function throwIfClosed({ locks, name }: Candidacy): void {
   if (!locks.isClosed) return;
-  throw new RelevoError('closed', 'not-done', `the client was closed before it won ${name}`);
+  throw new RelevoError(
+    'closed',
+    'not-done',
+    `the client was closed before it won ${quoteText(name)}`,
+  );
 }
 
 /** Enters as a candidate, and resolves when all older candidates are gone. */
@@ -128,7 +133,7 @@ async function compete(candidacy: Candidacy, options: LockOptions, shouldWait: b
     options.timeoutMs,
     options.signal,
     wait.signal,
-    () => `${name} was not won`,
+    () => `${quoteText(name)} was not won`,
   );
   const { waits } = locks;
   waits.add(wait);
@@ -197,7 +202,7 @@ export async function runAsOwner(
   const running = Promise.resolve().then(async () => {
     const result = await work(lock);
     if (await lock.isStillOwner()) return result;
-    const text = `the lock ${candidacy.name} may have been lost while its function ran; check what the function did`;
+    const text = `the lock ${quoteText(candidacy.name)} may have been lost while its function ran; check what the function did`;
     throw new RelevoError('not-owner', 'unknown', text);
   });
   functions.add(running);
@@ -351,7 +356,7 @@ class Candidate implements Ownership {
       return leases.revoke(candidate.lease).catch(() => undefined);
     };
     candidate.#mustStop.abort(
-      new RelevoError('closed', 'not-done', `the client closes, and gives up ${name}`),
+      new RelevoError('closed', 'not-done', `the client closes, and gives up ${quoteText(name)}`),
     );
     if (candidate.#hasWon) return revoke;
     const revoked = revoke();
@@ -430,7 +435,11 @@ class Candidate implements Ownership {
     const { locks, name } = this.#candidacy;
     locks.candidates.delete(this);
     this.#keepAlive.stop();
-    const error = new RelevoError(code, 'refused', `this client does not own ${name}: ${reason}`);
+    const error = new RelevoError(
+      code,
+      'refused',
+      `this client does not own ${quoteText(name)}: ${reason}`,
+    );
     this.#ownershipEnded.abort(error);
     this.#mustStop.abort(error);
   }

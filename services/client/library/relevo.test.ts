@@ -68,7 +68,7 @@ test('a cancelled lock does not advise a retry with a request id', async () => {
   const error = await loseAnswer(1, (signal) => relevo.lock('job', { signal }));
   expect([error.outcome, error.message]).toEqual([
     'not-done',
-    'job was not won: the call was cancelled',
+    '"job" was not won: the call was cancelled',
   ]);
 });
 

@@ -3,6 +3,7 @@
  * it needs Node's parsers.
  */
 import { refused } from '#core/kv/index.js';
+import { quoteText } from '#core/text/safe-text.js';
 import { formatNodeAddress, parseNodeAddress, nodeName } from '#runtime/config/index.js';
 import { addressFromUrls, hasAnyUrl } from '#runtime/config/peer-urls.js';
 import type { Ports } from '#services/node/ports.js';
@@ -25,7 +26,7 @@ export const resolveAddress: NonNullable<Ports['resolveAddress']> = (
     return action === 'add' ? change : refused('invalid', 'expected the new address of the node');
   const parsed = parseNodeAddress(address);
   if (parsed === null) {
-    const message = `${address.slice(0, 80)} is not an address; expected host, host:port, or host:port/peerPort`;
+    const message = `${quoteText(address)} is not an address; expected host, host:port, or host:port/peerPort`;
     return refused('invalid', message);
   }
   const resolved = { ...change, address: formatNodeAddress(parsed) };

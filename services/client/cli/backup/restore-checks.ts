@@ -3,7 +3,8 @@
  * nodes start whether the data fits, and which parts of an etcd snapshot are left out.
  */
 import { REQUEST_BYTES_CEILING } from '#core/api/sizes.js';
-import { BCRYPT_COST_MAX, parseCost, quoteText, type EtcdImport } from '#core/kv/index.js';
+import { BCRYPT_COST_MAX, parseCost, type EtcdImport } from '#core/kv/index.js';
+import { quoteText } from '#core/text/safe-text.js';
 import { memoryForData } from '#core/memory/budget.js';
 import type { NodeConfig } from '#runtime/config/index.js';
 import { UsageError } from '../exit-code.js';

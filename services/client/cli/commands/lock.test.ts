@@ -36,17 +36,17 @@ async function lockLikeEtcd(): Promise<void> {
 }
 
 test.each<[string, () => Promise<unknown>, string]>([
-  ['a process', () => other.lock('job'), `${THIS_PROCESS} holds job\n`],
-  ['a client of etcd', lockLikeEtcd, 'the client with the lease 255 holds job\n'],
-  ['a leader', () => other.election('job').campaign('ada'), '"ada" holds job\n'],
-  ['a longer name', () => other.lock('job/7'), `${THIS_PROCESS} holds "job/7", which blocks job`],
+  ['a process', () => other.lock('job'), `${THIS_PROCESS} holds "job"\n`],
+  ['a client of etcd', lockLikeEtcd, 'the client with the lease 255 holds "job"\n'],
+  ['a leader', () => other.election('job').campaign('ada'), '"ada" holds "job"\n'],
+  ['a longer name', () => other.lock('job/7'), `${THIS_PROCESS} holds "job/7", which blocks "job"`],
 ])('--try and a timeout name the holder: %s', async (_, take, holder) => {
   await take();
   const err = expect.stringContaining(holder) as string;
   expect(await world.run('lock', 'job', '--try')).toMatchObject({ exit: 1, out: '', err });
   const waited = await withSteppedClock(() => world.run('lock', 'job', '--timeout', '500ms'));
   expect(waited.exit).toBe(3);
-  expect(waited.err).toContain(`job was not won within 500 ms: ${holder}`);
+  expect(waited.err).toContain(`"job" was not won within 500 ms: ${holder}`);
 });
 
 test.each([

@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events';
 import type { LockOptions, Ownership } from '../../index.js';
+import { quoteText } from '#core/text/safe-text.js';
 import { describeHolder } from '../../library/holder.js';
 import { formatBytes } from '../output/bytes.js';
 import { printableLine } from '#core/text/safe-text.js';
@@ -55,7 +56,7 @@ that it writes to must refuse a lower revision than it has seen.`,
       .leader({ signal: invocation.signal, timeoutMs: HOLDER_TIMEOUT_MS })
       .catch(() => null);
     invocation.print.note(
-      holder === null ? `somebody else held ${name}` : describeHolder(name, holder),
+      holder === null ? `somebody else held ${quoteText(name)}` : describeHolder(name, holder),
     );
     return ExitCode.negative;
   },

@@ -168,9 +168,9 @@ export class Probe {
     }
   }
 
-  #describeFailure({ message }: RelevoError): string {
+  #describeFailure({ message, reason }: RelevoError): string {
     if (this.#requestAbort.signal.aborted) return 'no answer came before the probe ended';
-    return message.replace(RETRY_ADVICE, '');
+    return reason + message.slice(reason.length).replace(RETRY_ADVICE, '');
   }
 
   async #tryRemoveKeys(): Promise<boolean> {

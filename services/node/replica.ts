@@ -36,37 +36,27 @@ import {
   type StorageRules,
 } from '#core/storage/index.js';
 import type { NodeStatus } from '#proto/generated/relevo/v1/status.js';
-import { Acknowledgements } from '#services/follower/acknowledgements.js';
+import type { Acknowledgements } from '#services/follower/acknowledgements.js';
 import { FirstLeadership } from '#services/follower/first-leadership.js';
 import { PROBE_ID } from '#services/follower/leader-contact.js';
-import { SnapshotInstall } from '#services/follower/snapshot-install.js';
-import { CatchUp } from '#services/leader/catch-up.js';
-import { Leadership } from '#services/leader/leadership.js';
-import { MemberChanges } from '#services/leader/member-changes.js';
-import { MemberRecords } from '#services/leader/member-records.js';
-import { Transfers } from '#services/leader/transfers.js';
+import type { SnapshotInstall } from '#services/follower/snapshot-install.js';
+import type { Leadership } from '#services/leader/leadership.js';
+import type { MemberChanges } from '#services/leader/member-changes.js';
+import type { MemberRecords } from '#services/leader/member-records.js';
 import type { WriteThrottle } from '#services/leader/write-throttle.js';
-import { Applier } from './apply/applier.js';
-import { EventWork, totalWork, type WorkDone } from './apply/event-work.js';
-import { Snapshots } from './apply/snapshots.js';
-import { createClusterContext } from './cluster-context.js';
-import { Completeness } from './health/completeness.js';
-import { guardAgainstDivergence } from './health/divergence-guard.js';
-import { NodeHealth } from './health/node-health.js';
+import type { Applier } from './apply/applier.js';
+import { type EventWork, totalWork, type WorkDone } from './apply/event-work.js';
+import type { Snapshots } from './apply/snapshots.js';
+import type { Completeness } from './health/completeness.js';
+import type { NodeHealth } from './health/node-health.js';
 import type { Failure } from './health/problems.js';
-import { StateCheck } from './health/state-check.js';
-import { Members, type Directory } from './members.js';
-import { PeerPolicy } from './peer-policy.js';
-import { Founding } from './founding.js';
+import type { StateCheck } from './health/state-check.js';
+import type { Members, Directory } from './members.js';
+import type { PeerPolicy } from './peer-policy.js';
+import type { Founding } from './founding.js';
 import { connectionOfForwarder, type PeerMessage, type Ports, type ReplicaEvent } from './ports.js';
-import { RaftDriver } from './raft-driver.js';
-import {
-  initialMembership,
-  restoreRaft,
-  restoreStorage,
-  restoreStore,
-  type RecoveredReplica,
-} from './recovery.js';
+import type { RaftDriver } from './raft-driver.js';
+import type { RecoveredReplica } from './recovery.js';
 import {
   clientUnitsPerEvent,
   memoryOf,
@@ -77,11 +67,12 @@ import { ReplicaCounters, type ReplicaLoad } from './replica-counters.js';
 import { Backlog, type Sender } from './requests/backlog.js';
 import { NEW_WATCH_UNITS } from './requests/replies.js';
 import type { RequestContext } from './requests/request-context.js';
-import { RequestHandler } from './requests/request-handler.js';
-import { Shutdown } from './shutdown.js';
-import { CatchUpEvents } from './status/catch-up-events.js';
-import { EntryEvents } from './status/entry-events.js';
+import type { RequestHandler } from './requests/request-handler.js';
+import type { Shutdown } from './shutdown.js';
+import type { CatchUpEvents } from './status/catch-up-events.js';
+import type { EntryEvents } from './status/entry-events.js';
 import { buildState, buildStatus, type StatusView } from './status/status.js';
+import { createModules } from './wiring.js';
 
 export { describeReport } from './status/report-text.js';
 export type { ReplicaConfig, ReplicaRules } from './replica-config.js';
@@ -143,118 +134,43 @@ export class Replica {
   #hasPublishedAuthOff = false;
 
   constructor(config: ReplicaConfig, recovered: RecoveredReplica, ports: Ports) {
-    const { counters } = this;
-    const { identity, snapshotHash, entries, state } = recovered;
-    const { storage, incoming } = restoreStorage(config, recovered, ports.disk);
-    const store = restoreStore(config, recovered);
-    const raft = restoreRaft(config, recovered);
-    const stepRaft = (event: RaftEvent): void => this.#step(event);
-    const catchUp = new CatchUp({ config, ports, raft, storage });
-    const entryEvents = new EntryEvents(config.nodeId, raft, ports);
-    const catchUpEvents = new CatchUpEvents(raft, ports);
-    const work = new EventWork(state.counter);
-    const requests = new RequestHandler(config, ports, counters, () => this.cluster.describe());
-    const { reads, writes } = requests;
-    const stateCheck = new StateCheck(config.nodeId, snapshotHash);
-    const snapshots = new Snapshots({
+    const { identity } = recovered;
+    const modules = createModules({
+      replica: this,
       config,
+      recovered,
       ports,
-      counters,
-      raft,
-      catchUp,
-      stepRaft,
-      storage,
-      stateCheck,
+      counters: this.counters,
+      backlog: this.#backlog,
+      stepRaft: (event) => this.#step(event),
+      now: () => this.#now,
     });
-    const membership = initialMembership(recovered);
-    const applier = new Applier(
-      { config, counters, raft, storage, snapshots, entryEvents, writes },
-      store,
-      membership,
-    );
-    const completeness = new Completeness(config.nodeId, identity.storeId, raft, applier);
-    completeness.onAppended(entries);
-    const founding = new Founding(config, raft, (node) => this.nameOf(node));
-    const health = new NodeHealth(config, raft, completeness, founding);
-    const members = new Members(config, identity.storeId);
-    members.onAppended(entries, store.appliedIndex);
-    const records = new MemberRecords(config, identity.storeId, members.connected);
-    const leadership = new Leadership({
-      config,
-      ports,
-      counters,
-      raft,
-      catchUp,
-      applier,
-      records,
-      writes,
-    });
-    const transfers = new Transfers({ config, raft, stepRaft });
-    const cluster = createClusterContext(this, members, transfers, () => this.#now);
-
-    this.cluster = cluster;
-    this.#memberChanges = new MemberChanges({
-      config,
-      ports,
-      raft,
-      stepRaft,
-      applier,
-      members,
-      requests,
-      writes,
-      cluster,
-      transfers,
-    });
+    this.cluster = modules.cluster;
+    this.#memberChanges = modules.memberChanges;
     this.identity = identity;
-    this.raft = raft;
-    this.storage = storage;
-    this.peerPolicy = new PeerPolicy({ config, raft, applier, members, health });
-    this.#commitAtStart = raft.commitIndex;
+    this.raft = modules.raft;
+    this.storage = modules.storage;
+    this.peerPolicy = modules.peerPolicy;
+    this.#commitAtStart = modules.raft.commitIndex;
     this.#config = config;
     this.#ports = ports;
-    this.#work = work;
-    this.#requests = requests;
-    this.#applier = applier;
-    this.#members = members;
-    this.founding = founding;
-    this.#health = health;
-    this.#stateCheck = stateCheck;
-    this.#leadership = leadership;
-    this.#driver = new RaftDriver({
-      ports,
-      counters,
-      work,
-      raft,
-      storage,
-      applier,
-      requests,
-      members,
-      health,
-      leadership,
-      entryEvents,
-      catchUpEvents,
-    });
-    this.#entryEvents = entryEvents;
-    this.#catchUpEvents = catchUpEvents;
-    this.#snapshots = snapshots;
-    this.#memberRecords = records;
-    this.#snapshotInstall = new SnapshotInstall(
-      { config, ports, counters, stepRaft, applier, reads, health },
-      incoming,
-    );
-    this.#acknowledgements = new Acknowledgements({ config, raft, storage, applier });
-    this.#shutdown = new Shutdown({
-      config,
-      raft,
-      stepRaft,
-      storage,
-      health,
-      backlog: this.#backlog,
-      requests,
-      entryEvents,
-    });
-    this.#checkDivergence = () =>
-      guardAgainstDivergence({ ports, raft, stepRaft, stateCheck, health, reads });
+    this.#work = modules.work;
+    this.#requests = modules.requests;
+    this.#applier = modules.applier;
+    this.#members = modules.members;
+    this.founding = modules.founding;
+    this.#health = modules.health;
+    this.#stateCheck = modules.stateCheck;
+    this.#leadership = modules.leadership;
+    this.#driver = modules.driver;
+    this.#entryEvents = modules.entryEvents;
+    this.#catchUpEvents = modules.catchUpEvents;
+    this.#snapshots = modules.snapshots;
+    this.#memberRecords = modules.records;
+    this.#snapshotInstall = modules.snapshotInstall;
+    this.#acknowledgements = modules.acknowledgements;
+    this.#shutdown = modules.shutdown;
+    this.#checkDivergence = modules.checkDivergence;
     const asksToLead = config.asksToLead && !identity.askedToLead;
     this.#firstLeadership = asksToLead ? new FirstLeadership(identity) : null;
 

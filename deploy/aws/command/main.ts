@@ -21,7 +21,7 @@ const NEEDS_DASHES = 'An option needs "--" before the command, as in: npm run aw
 
 const program = new Command('npm run aws --')
   .description(
-    'Runs Relevo on EC2, with one service on each instance. See docs/ec2.md.\nIf the cluster has users, set RELEVO_USER=root:PASSWORD.',
+    'Runs Relevo on EC2, with one service on each instance. This is a preview: see docs/ec2.md.\nIf the cluster has users, set RELEVO_USER=root:PASSWORD.',
   )
   .option('--region <region>', 'default: that of your cluster, else AWS_REGION or your profile')
   .option(

@@ -185,9 +185,16 @@ export default defineConfig({
   ignorePatterns: ['/exercises/', 'proto/generated/', 'pure.d.ts'],
   options: { typeAware: true, respectEslintDisableDirectives: false },
   plugins: ['typescript', 'jest'],
-  // oxlint has no `no-restricted-syntax` of its own.
+  // oxlint has no `no-restricted-syntax` and no `max-len` of its own.
   jsPlugins: [{ name: 'eslint-js', specifier: 'oxlint-plugin-eslint' }],
   categories: { correctness: 'off' },
+  rules: {
+    // The formatter wraps code, but neither comments nor literals. A message stays on one line, so a search finds it.
+    'eslint-js/max-len': [
+      'error',
+      { code: 120, ignoreStrings: true, ignoreTemplateLiterals: true, ignoreRegExpLiterals: true },
+    ],
+  },
   overrides: [
     { files: ['**/*.{ts,tsx}'], rules: { ...STRICT, ...OURS } },
     {

@@ -16,6 +16,8 @@ const CONFIGURATION = [
 const MISTAKES = [
   ['runtime/floating.ts', 'Promise.resolve();', 'no-floating-promises'],
   ['runtime/enum.ts', 'export enum Role { Leader }', 'no-restricted-syntax'],
+  ['runtime/wide.ts', `/** ${'x'.repeat(114)} */`, 'max-len'],
+  ['tools/wide.js', `// It's "${'x'.repeat(111)}"`, 'max-len'],
   ['core/clock.ts', 'export const now = Date.now();', 'no-restricted-globals'],
   ['core/random.ts', 'export const dice = Math.random();', 'no-restricted-properties'],
   ['services/proxy/waiting.ts', 'export const one = await 1;', 'no-restricted-syntax'],

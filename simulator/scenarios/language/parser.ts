@@ -31,7 +31,8 @@
  *            | "until" condition [ "within" DURATION ] [ "as" NAME ]    NAME: the leader that was found
  *            | "expect" condition [ "for" DURATION ]                    now, or during all that time
  * condition  = "leader" [ "is" [ "not" ] NODE ] | "new" "leader" | "no" "leader" | "converged" | "quorum" "lost"
- *            | "role" NODE [ "not" ] ROLE | "term" NODE N | "same" "term" NODE NODE | "state" NODE ("up"|"down"|"paused")
+ *            | "role" NODE [ "not" ] ROLE | "term" NODE N | "same" "term" NODE NODE
+ *            | "state" NODE ("up"|"down"|"paused")
  *            | "log" NODE "terms" N+ | "log" NODE "longer" "than" NODE | "log" NODE "begins" "behind" INDEX
  *            | "logs" NODE NODE ( "equal" | "differ" ) | "uncommitted" NODE | "snapshot" NODE | "files" "equal"
  *            | "version" NODE KEY N | "reported" NODE TEXT | "call" NAME outcome | "broken" [TEXT] | "sound"

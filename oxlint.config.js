@@ -1,5 +1,5 @@
-// The lint rules. All are enforced: there is no list of exempt files, and testing/repository/lint.long.test.ts refuses a comment that
-// turns a rule off. Generated code is not linted.
+// The lint rules. All are enforced: there is no list of exempt files, and testing/repository/lint.long.test.ts refuses
+// a comment that turns a rule off. Generated code is not linted.
 import { defineConfig } from 'oxlint';
 import { files as pureFiles, ignores as notPure } from './tools/build/pure-files.cjs';
 

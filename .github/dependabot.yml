@@ -1,4 +1,5 @@
-# Each month: one pull request for the product's packages, one for the tools, and one for the actions. A major version gets its own.
+# Each month: one pull request for the product's packages, one for the tools, and one for the actions.
+# A major version gets its own.
 version: 2
 updates:
   - package-ecosystem: npm

@@ -24,7 +24,9 @@ const ESBUILD_OPTIONS = {
   jsxImportSource: 'preact',
 };
 
-/** Writes to the `Output` of tools/build/output.js. testing/repository/bundles.test.ts limits the size of the result. */
+/**
+ * Writes to the `Output` of tools/build/output.js. testing/repository/bundles.test.ts limits the size of the result.
+ */
 export async function buildDashboard(output) {
   const worker = await bundle(output, 'src/sources/worker.ts');
   const style = await bundle(output, 'src/style.css');

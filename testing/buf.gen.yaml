@@ -2,7 +2,8 @@
 version: v2
 clean: true
 plugins:
-  # etcd's API and our extensions of it. Tests use this code as a client and a codec that are independent of core/protobuf.
+  # etcd's API and our extensions of it. Tests use this code as a client and a codec that are
+  # independent of core/protobuf.
   - local: [node, node_modules/ts-proto/protoc-gen-ts_proto]
     out: testing/generated
     strategy: all

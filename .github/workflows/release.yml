@@ -1,4 +1,5 @@
-# A version tag builds the package, and attaches it to a draft release. The owner publishes the draft. This workflow has not run yet.
+# A version tag builds the package, and attaches it to a draft release. The owner publishes the draft.
+# This workflow has not run yet.
 name: release
 on:
   push:

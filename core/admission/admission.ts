@@ -128,7 +128,9 @@ export function laneOfKind(kind: RequestKind): Lane {
   }
 }
 
-/** Returns the lane for a call of the API. A transaction would take too long to decode here, so each counts as a write. */
+/**
+ * Returns the lane for a call of the API. A transaction would take too long to decode here, so each counts as a write.
+ */
 export function laneOfMethod({ name, route }: Method, request: Uint8Array): Lane {
   if (typeof route === 'function') return name === 'Txn' ? 'writes' : laneOfRange(request);
   return route === 'proxy' ? 'other' : laneOfKind(RequestKind[route]);

@@ -23,8 +23,8 @@ export const REQUEST_BYTES_MIN = 4 * 1024;
 export const ABANDONED_REQUEST_MS = 5_000;
 
 /**
- * An address has one share in each lane, so that slow writes or logins do not delay the renewal of a lease, and reads that
- * wait for a leader do not delay stale ones.
+ * An address has one share in each lane, so that slow writes or logins do not delay the renewal of a lease,
+ * and reads that wait for a leader do not delay stale ones.
  */
 export type Lane = 'writes' | 'reads' | 'staleReads' | 'logins' | 'other';
 
@@ -90,8 +90,8 @@ export class FairQueue {
   readonly #tasksAfterTurns: (() => void)[] = [];
 
   /**
-   * `yieldTurns` must call `done` after several turns of the event loop, and never at once. A process that needs far more time
-   * for a request gives a higher `requestBytesMin`.
+   * `yieldTurns` must call `done` after several turns of the event loop, and never at once.
+   * A process that needs far more time for a request gives a higher `requestBytesMin`.
    */
   constructor(yieldTurns: (done: () => void) => void, requestBytesMin = REQUEST_BYTES_MIN) {
     this.#requestBytesMin = requestBytesMin;

@@ -1,6 +1,6 @@
 /**
- * Finds what a request would cost before it is decoded. Two bytes of Protocol Buffers can become an object of several hundred
- * bytes, and a few thousand bytes can be nested more deeply than the stack allows.
+ * Finds what a request would cost before it is decoded. Two bytes of Protocol Buffers can become an object of several
+ * hundred bytes, and a few thousand bytes can be nested more deeply than the stack allows.
  */
 import { NESTED_FIELDS, REQUEST_TYPES } from '#proto/generated/shapes.js';
 import { DELIMITED, MalformedMessage, MessageReader } from '../protobuf/index.js';
@@ -44,8 +44,8 @@ export function decodedBytes(
   const scan = (fields: Shape, end: number, depth: number): void => {
     if (depth > DEPTH_MAX) throw new TooComplex();
     while (reader.at < end) {
-      // A tag has the wire type in its low three bits, and the field number above them. `tag()` throws for field number 0, at
-      // which a generated decoder would leave the nested message early and read other fields than this scan.
+      // A tag has the wire type in its low three bits, and the field number above them. `tag()` throws for field number
+      // 0, at which a generated decoder would leave the nested message early and read other fields than this scan.
       const tag = reader.tag();
       const contentStart = reader.skip(tag & 7, end);
       const contentEnd = reader.at;
@@ -88,7 +88,10 @@ export function shapeOfType(type: string): Shape {
   return shape;
 }
 
-/** Returns the shape of the requests of a method (`/package.Service/Method`), or an empty shape if the method is unknown. */
+/**
+ * Returns the shape of the requests of a method (`/package.Service/Method`), or an empty shape if
+ * the method is unknown.
+ */
 export function requestShape(path: string): Shape {
   return shapeOfType(REQUEST_TYPES[path] ?? '');
 }

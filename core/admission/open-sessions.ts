@@ -26,7 +26,9 @@ interface OpenSession {
   readonly usedAt: number;
 }
 
-/** Sessions by id. Until the reply brings the id, the key is a placeholder, which is negative to differ from all ids. */
+/**
+ * Sessions by id. Until the reply brings the id, the key is a placeholder, which is negative to differ from all ids.
+ */
 type Sessions = Map<number, OpenSession>;
 
 export class OpenSessions {

@@ -17,7 +17,9 @@ export interface Attempt {
   readonly password?: string | undefined;
 }
 
-/** Half of the requests that a proxy may have in flight at a node, so that waiting logins leave room for other requests. */
+/**
+ * Half of the requests that a proxy may have in flight at a node, so that waiting logins leave room for other requests.
+ */
 export const WAITING_MAX = 4_096;
 /** The pause after the first wrong password. Each further wrong password doubles the pause. */
 const PAUSE_MS_MIN = 50;

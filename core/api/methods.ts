@@ -31,11 +31,13 @@ export type Route = 'write' | 'read' | 'staleRead' | 'leaderRead' | 'login' | 'w
 interface Row<Request> {
   /** Identifies the method in a request frame (`Request.method`). A number is never reused. */
   readonly number: number;
-  /** The route if the backend is Relevo. With `proxy`, the proxy builds the answer from other methods or node states. */
+  /**
+   * The route if the backend is Relevo. With `proxy`, the proxy builds the answer from other methods or node states.
+   */
   readonly route: Route | 'proxy' | ((request: Request) => Route);
   /**
-   * The route if the backend is etcd, if different. With `sentOnce`, the request goes to the leader and is never retried,
-   * because etcd would apply the request twice. The methods of `relevo.v1` do not exist in etcd.
+   * The route if the backend is etcd, if different. With `sentOnce`, the request goes to the leader and is never
+   * retried, because etcd would apply the request twice. The methods of `relevo.v1` do not exist in etcd.
    */
   readonly overEtcd?: Route | 'sentOnce';
   /** The method's paths in etcd's JSON gateway, below /v3/. */

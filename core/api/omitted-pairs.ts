@@ -223,7 +223,9 @@ function extractInPlace(
   return { pairs, more, count };
 }
 
-/** Reads the keys as each step saw them. All changes of a write share one revision, and each key changes at most once. */
+/**
+ * Reads the keys as each step saw them. All changes of a write share one revision, and each key changes at most once.
+ */
 class History {
   /** For each step, the keys that it has changed, or null if it changed nothing. */
   readonly #changes: readonly (KeyRange | null)[];

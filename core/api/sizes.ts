@@ -1,7 +1,7 @@
 /**
- * The limits on the size of requests, which proxies and nodes share. The setting MAX_REQUEST_BYTES works like etcd's `--max-request-bytes`, so that
- * both systems accept the same requests. Keys and values have no limit of their own. Source:
- * `processInternalRaftRequestOnce` and `MaxRequestBytesWithOverhead` in etcd's server.
+ * The limits on the size of requests, which proxies and nodes share. The setting MAX_REQUEST_BYTES works like etcd's
+ * `--max-request-bytes`, so that both systems accept the same requests. Keys and values have no limit of their own.
+ * Source: `processInternalRaftRequestOnce` and `MaxRequestBytesWithOverhead` in etcd's server.
  */
 
 const KIB = 1024;
@@ -10,12 +10,15 @@ const MIB = 1024 * KIB;
 export const REQUEST_BYTES_DEFAULT = 1.5 * MIB;
 
 /**
- * The highest value of MAX_REQUEST_BYTES. The limits for log entries, for lines of files and for responses follow from this, and not
- * from the setting. So a node can still read and send all its data after the setting was lowered.
+ * The highest value of MAX_REQUEST_BYTES. The limits for log entries, for lines of files and for responses follow from
+ * this, and not from the setting. So a node can still read and send all its data after the setting was lowered.
  */
 export const REQUEST_BYTES_CEILING = 32 * MIB;
 
-/** etcd puts a header of 13 bytes, which holds a request id, in front of each write. One more byte is the tag of the request. */
+/**
+ * etcd puts a header of 13 bytes, which holds a request id, in front of each write.
+ * One more byte is the tag of the request.
+ */
 const ENTRY_HEADER_BYTES = 13 + 1;
 
 /**

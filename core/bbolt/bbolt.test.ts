@@ -1,4 +1,7 @@
-/** Files of a real etcd are read in core/kv/etcd-snapshot. `npm run proof -- etcd-move` lets etcd check the written ones. */
+/**
+ * Files of a real etcd are read in core/kv/etcd-snapshot. `npm run proof -- etcd-move` lets etcd
+ * check the written ones.
+ */
 import fc from 'fast-check';
 import { computeChecksum, Meta, PageType, viewOf } from './format.js';
 import { DatabaseDamaged, PAGE_BYTES } from './index.js';

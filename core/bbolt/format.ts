@@ -1,9 +1,9 @@
 /**
- * The file format of bbolt, the B+tree in which etcd keeps its data. Source: go.etcd.io/bbolt, internal/common. All numbers are
- * little-endian, as on amd64 and arm64.
+ * The file format of bbolt, the B+tree in which etcd keeps its data. Source: go.etcd.io/bbolt, internal/common.
+ * All numbers are little-endian, as on amd64 and arm64.
  *
- * A file consists of pages. Pages 0 and 1 are meta pages, which name the root of a tree. The values of that tree are buckets, and
- * each bucket names the root of its own tree. A node of a tree takes one page or several in a row:
+ * A file consists of pages. Pages 0 and 1 are meta pages, which name the root of a tree. The values of that tree are
+ * buckets, and each bucket names the root of its own tree. A node of a tree takes one page or several in a row:
  *
  *     header          page id (8 bytes), type (2), number of elements (2), further pages (4)
  *     leaf element    flags (4), distance from the element to its key (4), size of the key (4), size of the value (4)

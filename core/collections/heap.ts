@@ -1,6 +1,6 @@
 /**
- * A binary heap with the smallest key first. Items wait in the heap until a growing value, such as a time or a revision,
- * reaches their key. Entries store their index, so any entry can be removed. Equal keys keep their order.
+ * A binary heap with the smallest key first. Items wait in the heap until a growing value, such as a time or a
+ * revision, reaches their key. Entries store their index, so any entry can be removed. Equal keys keep their order.
  */
 
 /** The handle that `add` returns, and that `remove` takes. */

@@ -67,8 +67,8 @@ export function isSameCaller(one: Caller = ANONYMOUS, other: Caller = ANONYMOUS)
 }
 
 /**
- * A request on an envelope stream. `payload` is the client's bytes. The other fields are its envelope, and are never read from
- * the payload. envelope.proto describes each field.
+ * A request on an envelope stream. `payload` is the client's bytes. The other fields are its envelope,
+ * and are never read from the payload. envelope.proto describes each field.
  */
 export interface Request {
   id: number;
@@ -124,7 +124,9 @@ export interface Reply {
    * True if `payload` and `position` are the same as in the previous reply. Only the codec sets this, in its own copy.
    */
   sameData?: boolean | undefined;
-  /** True if the request succeeded, but `payload` omits the key-value pairs that it read (core/api/omitted-pairs.ts). */
+  /**
+   * True if the request succeeded, but `payload` omits the key-value pairs that it read (core/api/omitted-pairs.ts).
+   */
   pairsOmitted?: boolean | undefined;
   /** A read with evidence may be stale, until the proxy has compared it with the evidence of the leader. */
   evidence?: ReadEvidence | undefined;
@@ -283,8 +285,8 @@ export function serverTimeoutMs(remainingMs: number): number {
   return Math.min(timeoutMs, SNAPSHOT_TIMEOUT_MS_MAX);
 }
 
-// The next two functions list all fields in the order of envelope.proto. V8 then gives created and decoded frames the same hidden
-// class, which makes reading and copying them faster.
+// The next two functions list all fields in the order of envelope.proto. V8 then gives created and decoded frames the
+// same hidden class, which makes reading and copying them faster.
 
 /** A reply with the given outcome and default values. The caller sets the other fields. */
 export function emptyReply(id: number, outcome: Outcome): Reply {
@@ -342,9 +344,10 @@ export function needsLogin({ code }: Reply): boolean {
 }
 
 /**
- * Whether an earlier attempt of this refused write may have been applied. Only the session's owner gets the stored
- * result of that attempt, and a client needs a login to prove ownership. A proxy needs no login for its own session.
- * Limits are checked before that result is looked up, and the earlier attempt may have met a process with higher limits.
+ * Whether an earlier attempt of this refused write may have been applied.
+ * Only the session's owner gets the stored result of that attempt, and a client needs a login to prove ownership.
+ * A proxy needs no login for its own session. Limits are checked before that result is looked up,
+ * and the earlier attempt may have met a process with higher limits.
  */
 export function hidesEarlierAttempt(
   { kind, inProxySession }: Pick<Request, 'kind' | 'inProxySession'>,

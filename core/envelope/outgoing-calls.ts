@@ -1,6 +1,6 @@
 /**
- * Tracks the calls that a client or a proxy has opened on one connection. This class gives each call an id, respects the
- * server's limits, and collects outgoing frames into a batch.
+ * Tracks the calls that a client or a proxy has opened on one connection. This class gives each call an id,
+ * respects the server's limits, and collects outgoing frames into a batch.
  *
  * A long range or a watch gets several messages before its result. Credit is the flow control of such calls: the number
  * of further messages that the server may send.

@@ -2,8 +2,8 @@
  * The code and the English template of every phrase (see phrase.ts). Logs and traces use these texts. The dashboard has
  * the same codes in Spanish and French (dashboard/src/texts/events.ts).
  *
- * In a template, `{name}` is a number or a text that is never translated, and `{Name}` is another phrase. A node appears as
- * `#` and its id. A sentence without a subject is about the node or proxy that reports it.
+ * In a template, `{name}` is a number or a text that is never translated, and `{Name}` is another phrase.
+ * A node appears as `#` and its id. A sentence without a subject is about the node or proxy that reports it.
  */
 export const ENGLISH = {
   // Building blocks.

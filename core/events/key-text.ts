@@ -5,12 +5,16 @@ import { escapeControl } from '../text/safe-text.js';
 const CHARS_MAX = 48;
 /** A character has at most 4 bytes in UTF-8. */
 const END_BYTES = 4 * CHARS_MAX;
-// The bundler escapes strings, but not patterns. A literal ellipsis here would make V8 store the whole bundle as UTF-16.
+// The bundler escapes strings, but not patterns. A literal ellipsis here would make V8 store the
+// whole bundle as UTF-16.
 const PLAIN = /^[\p{L}\p{N}_./:@=+\u2026-]+$/u;
 const REPLACEMENT_CHARACTER = '\ufffd';
 const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** Returns a short line without control characters. `key` is a byte string. An unusual key gets quotes, as in JSON, and invalid UTF-8 becomes hex. */
+/**
+ * Returns a short line without control characters. `key` is a byte string. An unusual key gets quotes, as in JSON,
+ * and invalid UTF-8 becomes hex.
+ */
 export function formatKey(key: string): string {
   // Only the ends of a long key are converted. `shorten` removes the place where the two ends meet.
   const ends = key.length > 2 * END_BYTES ? key.slice(0, END_BYTES) + key.slice(-END_BYTES) : key;

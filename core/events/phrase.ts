@@ -1,7 +1,7 @@
 /**
- * A phrase describes an event, or a part of an event such as its reason, as a code with parameters. Raft, the nodes, the
- * proxy and the playground report phrases instead of sentences, so that logs can print the phrases in English and the
- * dashboard in the user's language. english.ts has a template for each code, such as `does not campaign: {Reason}`.
+ * A phrase describes an event, or a part of an event such as its reason, as a code with parameters. Raft, the nodes,
+ * the proxy and the playground report phrases instead of sentences, so that logs can print the phrases in English and
+ * the dashboard in the user's language. english.ts has a template for each code, such as `does not campaign: {Reason}`.
  *
  * A capitalised placeholder such as `{Reason}` takes a nested phrase, which is translated too. A lower-case placeholder
  * such as `{term}` takes a plain text or number.
@@ -41,7 +41,10 @@ export type Arguments<C extends Code> = [ParameterName<C>] extends [never]
   ? []
   : [values: Values<ParameterName<C>>];
 
-/** Creates a phrase. The compiler checks the values against the English template of the code. Further values appear only in JSON logs. */
+/**
+ * Creates a phrase. The compiler checks the values against the English template of the code.
+ * Further values appear only in JSON logs.
+ */
 export function phrase<C extends Code>(code: C, ...values: Arguments<C>): Phrase;
 export function phrase(
   code: Code,

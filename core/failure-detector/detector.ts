@@ -103,7 +103,9 @@ export function confirmSuspicion(detector: Detector, now: number): void {
   detector.checkAt = Math.min(detector.checkAt, Math.max(now, detector.lateSince));
 }
 
-/** Ends a suspicion, because the peer has sent a message. A mere delay raises the margin, but a long outage does not. */
+/**
+ * Ends a suspicion, because the peer has sent a message. A mere delay raises the margin, but a long outage does not.
+ */
 export function clearSuspicion(detector: Detector, now: number, rules: DetectorRules): void {
   if (detector.suspectedSince === null) return;
   const lateMs = now - detector.suspectedSince;

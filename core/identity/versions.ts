@@ -1,6 +1,6 @@
 /**
- * The release of a program, and the version of its protocol. Each side sends both when a connection starts. Two programs
- * work together if they have the same protocol version (docs/operate.md#what-stays-compatible).
+ * The release of a program, and the version of its protocol. Each side sends both when a connection starts.
+ * Two programs work together if they have the same protocol version (docs/operate.md#what-stays-compatible).
  */
 
 export interface Versions {

@@ -80,7 +80,9 @@ export function* transact<Given extends Operation>(
   ) as ResultOf<Given>;
 }
 
-/** Returns an upper bound for the work of the range compares, in any branches. The bound is the same on all replicas. */
+/**
+ * Returns an upper bound for the work of the range compares, in any branches. The bound is the same on all replicas.
+ */
 function estimateCompareWork(operation: Operation, keyspace: Keyspace): number {
   if (operation.kind !== 'txn') return 0;
   const unitsOfList = (list: readonly Operation[]): number =>
@@ -180,8 +182,8 @@ export function listSteps(operation: Operation, branches: Branches): readonly Si
 type KeysAndLeases = Pick<State, 'keyspace' | 'leases'>;
 
 /**
- * Refuses a put whose lease does not exist, whose deadline is not the key's own, or that keeps the value or the lease of
- * a missing key.
+ * Refuses a put whose lease does not exist, whose deadline is not the key's own, or that keeps the value or the
+ * lease of a missing key.
  */
 export function checkPut(
   { key, lease, ignoreValue, ignoreLease }: Put,

@@ -2,8 +2,8 @@
  * The leases of the replicated state. When a lease expires or is revoked, the keys attached to it are deleted. The
  * leader measures the time of a lease on its monotonic clock (`services/leader/expiry.ts`).
  *
- * A key with a time to live has a deadline in place of a lease (`../api/reserved.ts`). This table indexes those keys too,
- * but a deadline is no lease: `get` does not find it, and `keysOf` yields no key for it.
+ * A key with a time to live has a deadline in place of a lease (`../api/reserved.ts`). This table indexes those keys
+ * too, but a deadline is no lease: `get` does not find it, and `keysOf` yields no key for it.
  */
 import { deadlineOf, isDeadline } from '../api/reserved.js';
 import { DeadlineIndex } from './data/deadline-index.js';

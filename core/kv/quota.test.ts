@@ -1,4 +1,6 @@
-/** Everything that a client can make the state hold counts for the quota, and no line of a snapshot grows without bound. */
+/**
+ * Everything that a client can make the state hold counts for the quota, and no line of a snapshot grows without bound.
+ */
 import { PROXY_OWNER } from './sessions/session-table.js';
 import { Driver, put, range, remove, storeFrom, txn } from './testing/driver.js';
 import type { Applied } from './commands/command.js';

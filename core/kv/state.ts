@@ -25,7 +25,9 @@ export interface State {
   /** Writes that add data are refused while the state takes at least this much memory, in bytes. */
   quota: number;
   auth: Auth;
-  /** The active alarms, the oldest first. A change replaces the list, because an open snapshot may read the old list. */
+  /**
+   * The active alarms, the oldest first. A change replaces the list, because an open snapshot may read the old list.
+   */
   alarms: readonly Alarm[];
   /** The random ids of the recent leaderships, which distinguish this cluster from a restored copy. */
   epochs: Epochs;

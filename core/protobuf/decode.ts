@@ -2,9 +2,9 @@
  * Decodes the messages of etcd's API with the descriptions of `schema.ts`. The bytes come from clients, and may be
  * hostile. Source: the encoding guide of Protocol Buffers.
  *
- * As in etcd's decoder, the last value of a field counts, occurrences of the same nested message are merged, and the last
- * field of a oneof replaces the others. This decoder refuses what releases of etcd read differently: a wrong wire type,
- * a group, a message of a oneof that comes twice, and text that is not UTF-8.
+ * As in etcd's decoder, the last value of a field counts, occurrences of the same nested message are merged,
+ * and the last field of a oneof replaces the others. This decoder refuses what releases of etcd read differently:
+ * a wrong wire type, a group, a message of a oneof that comes twice, and text that is not UTF-8.
  */
 import { copies } from './byte-string.js';
 import { int64Of, type Field, type Int64, type MessageType } from './schema.js';

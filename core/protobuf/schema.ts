@@ -59,7 +59,9 @@ export interface MessageType<Strings = unknown, Views = unknown> {
 export type StringsOf<Type extends MessageType> = NonNullable<Type['forms']>['strings'];
 export type ViewsOf<Type extends MessageType> = NonNullable<Type['forms']>['views'];
 
-/** The input of `encode`. Fields are optional, bytes may be byte strings, and nested messages may be encoded already. */
+/**
+ * The input of `encode`. Fields are optional, bytes may be byte strings, and nested messages may be encoded already.
+ */
 export type Encodable<Views> = {
   readonly [Name in keyof Views]?: EncodableValue<NonNullable<Views[Name]>> | undefined;
 };

@@ -42,7 +42,9 @@ export interface RaftConfig {
   readonly maxBatchBytes?: number;
   /** Limit for unanswered append-requests with entries, per follower. Default: 32. */
   readonly maxInflightBatches?: number;
-  /** Limit for the unanswered entries or snapshot chunks, per follower. The last message may exceed it. Default: 8 MiB. */
+  /**
+   * Limit for the unanswered entries or snapshot chunks, per follower. The last message may exceed it. Default: 8 MiB.
+   */
   readonly maxInflightBytes?: number;
   /** The size of one chunk of a snapshot. Default: 256 KiB. */
   readonly chunkBytes?: number;

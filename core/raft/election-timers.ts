@@ -1,6 +1,7 @@
 /**
- * Computes when a node starts an election. These times are random, because nodes that campaign at the same moment split
- * the vote. A hint is a sign that the leader has failed, and starts a pre-vote before the election timer expires. Times are in ms.
+ * Computes when a node starts an election. These times are random, because nodes that campaign at the same
+ * moment split the vote. A hint is a sign that the leader has failed, and starts a pre-vote before the election
+ * timer expires. Times are in ms.
  */
 import type { RunningState } from './running-state.js';
 import { draw } from './random.js';
@@ -25,8 +26,8 @@ export function resetElectionTimer(raft: RunningState): void {
 }
 
 /**
- * With adaptive timers, each further term that times out without a leader doubles the timeout. Otherwise no election would end if
- * votes take longer to reach the disks than the timeout.
+ * With adaptive timers, each further term that times out without a leader doubles the timeout.
+ * Otherwise no election would end if votes take longer to reach the disks than the timeout.
  */
 export function backoffFactor({ detector, leader, term, log }: RunningState): number {
   if (detector === null || leader !== null) return 1;

@@ -2,9 +2,10 @@
  * How a follower handles the requests of its leader (paper, figure 2, "AppendEntries" and "Followers").
  * `replication.ts` is the other side.
  *
- * A follower accepts entries only if its log contains the entry before them. By induction, the follower's log up to
- * that entry then equals the leader's log (paper, 5.3, "Log Matching"). `verifiedIndex` records how far this is proved.
- * The follower acknowledges and commits nothing beyond that index, because later entries may be left from an old leader.
+ * A follower accepts entries only if its log contains the entry before them.
+ * By induction, the follower's log up to that entry then equals the leader's log (paper, 5.3, "Log Matching").
+ * `verifiedIndex` records how far this is proved. The follower acknowledges and commits nothing beyond that index,
+ * because later entries may be left from an old leader.
  */
 import { InvariantBroken } from './invariants.js';
 import { checkLeaderEntries, checkLeaderPosition } from './leader-completeness.js';
@@ -25,7 +26,9 @@ export type LeaderRequest = Message & {
   readonly type: 'append-request' | 'heartbeat-request' | 'snapshot-chunk';
 };
 
-/** Handles a request that only a leader sends. In any role, a node follows the sender unless the sender's term is older. */
+/**
+ * Handles a request that only a leader sends. In any role, a node follows the sender unless the sender's term is older.
+ */
 export function onLeaderRequest(raft: RunningState, from: NodeId, request: LeaderRequest): void {
   if (!raft.rules.acceptsLeader(request.term, raft.term)) {
     refuseOldLeader(raft, from, request);

@@ -1,4 +1,6 @@
-/** Cheap checks after every Raft event (step), also in production. A failure stops the node before it sends anything. */
+/**
+ * Cheap checks after every Raft event (step), also in production. A failure stops the node before it sends anything.
+ */
 import type { RunningState } from './running-state.js';
 import type { LogIndex, NodeId, Role, Term } from './types.js';
 

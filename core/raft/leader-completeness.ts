@@ -38,7 +38,10 @@ export function checkLeaderEntries(
   }
 }
 
-/** An older disk also forgets votes, so two leaders may have used one term. Their first commands have different random ids. */
+/**
+ * An older disk also forgets votes, so two leaders may have used one term. Their first commands have
+ * different random ids.
+ */
 function checkFirstCommand({ log }: RunningState, { index, term, body }: Entry): void {
   if (body.kind !== 'command' || index <= log.base.index) return;
   const own = log.between(logIndex(index - 1), index)[0]?.body;

@@ -34,8 +34,9 @@ export interface Rules {
   /** Rule 6 (paper, 5.4.1): the log with the later last term is newer; with equal terms, the longer log. */
   readonly isUpToDate: (candidate: LogPosition, local: LogPosition) => boolean;
   /**
-   * Rule 6 for a node that lost the end of its log. It votes as if its log still ended at the last entry that it had
-   * acknowledged. Otherwise a candidate could win that lacks entries which were committed with this node's acknowledgement.
+   * Rule 6 for a node that lost the end of its log. It votes as if its log still ended at the last entry
+   * that it had acknowledged. Otherwise a candidate could win that lacks entries which were committed with
+   * this node's acknowledgement.
    */
   readonly lastEntryForVoting: (local: LogPosition, lost: LogPosition | null) => LogPosition;
   /** Rule 7: each voter counts once, even if its reply arrives several times. */
@@ -44,7 +45,9 @@ export interface Rules {
   readonly isQuorum: (count: number, voters: number) => boolean;
   /** Rules 9, 10: a node that receives messages from a leader does not help another node to replace that leader. */
   readonly isSticky: (contact: LeaderContact, candidate: NodeId, timeoutMs: number) => boolean;
-  /** Rule 11: a voter may campaign, unless it may have lost data (`muted`) or a snapshot is about to replace its log. */
+  /**
+   * Rule 11: a voter may campaign, unless it may have lost data (`muted`) or a snapshot is about to replace its log.
+   */
   readonly mayCampaign: (voter: boolean, muted: boolean, installing: boolean) => boolean;
   /** Rule 8: requests from the leader of an older term are refused. The refusal carries the newer term. */
   readonly acceptsLeader: (fromLeader: Term, current: Term) => boolean;

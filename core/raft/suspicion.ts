@@ -29,8 +29,8 @@ export function marginMs({ detector }: RunningState): number {
 }
 
 /**
- * Records a request of the current leader. Only a periodic heartbeat has `timing`. Any request restarts a stopped detector,
- * because the request may be the last message before the leader fails.
+ * Records a request of the current leader. Only a periodic heartbeat has `timing`.
+ * Any request restarts a stopped detector, because the request may be the last message before the leader fails.
  */
 export function watchLeader(raft: RunningState, timing: HeartbeatTiming | undefined): void {
   const { detector, now, config } = raft;

@@ -79,8 +79,9 @@ export interface Vote {
    */
   readonly muted?: true;
   /**
-   * The newest entry that this node acknowledged to a leader and then lost, because its disk came back with an older copy
-   * of the log. Until its log is as up-to-date again, the node votes as if its log ended there, and does not campaign.
+   * The newest entry that this node acknowledged to a leader and then lost, because its disk came back with
+   * an older copy of the log. Until its log is as up-to-date again, the node votes as if its log ended there,
+   * and does not campaign.
    */
   readonly lost?: LogPosition;
 }

@@ -20,7 +20,9 @@ export interface Difference {
 }
 
 export interface Comparison {
-  /** For each directory, the indexes of its last entry, its last committed entry, and its newest snapshot (0 if none). */
+  /**
+   * For each directory, the indexes of its last entry, its last committed entry, and its newest snapshot (0 if none).
+   */
   readonly positions: readonly {
     readonly name: string;
     readonly last: number;

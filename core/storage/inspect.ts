@@ -114,8 +114,8 @@ export interface Inspection {
 }
 
 /**
- * Inspects a directory, and returns at most `linesMax` entries and as many notes. It yields only `list` and `read` operations.
- * Throws `Refused` if a file has another format.
+ * Inspects a directory, and returns at most `linesMax` entries and as many notes.
+ * It yields only `list` and `read` operations. Throws `Refused` if a file has another format.
  */
 export function* inspect(linesMax = Infinity, reader = NO_READER): Steps<Inspection> {
   checkLayout(yield* listDirectory('.'));

@@ -119,8 +119,8 @@ export const encodeCommitted = ({ storeId }: Owner, index: number): Uint8Array =
   seal('committed', { storeId, index });
 
 /**
- * Throws `Refused` if the file names an entry after `lastIndex`, the end of the log. The node overwrites the file in place
- * without a sync. So only the file's first line counts, and an invalid file is ignored.
+ * Throws `Refused` if the file names an entry after `lastIndex`, the end of the log. The node overwrites the file in
+ * place without a sync. So only the file's first line counts, and an invalid file is ignored.
  */
 export function checkCommitted(bytes: Uint8Array, owner: Owner, lastIndex: number): void {
   const line = bytes.subarray(0, bytes.indexOf(LINE_FEED) + 1);

@@ -12,7 +12,9 @@ export const HEADER_BYTES_MAX = 64 * 1024;
 
 const HEADER = /^(\{"[a-z-]+":\{"format":)([1-9]\d{0,8})([,}].*\})$/s;
 
-/** Returns a message with a remedy if `start`, the first bytes of a file, has another format. Otherwise it returns null. */
+/**
+ * Returns a message with a remedy if `start`, the first bytes of a file, has another format. Otherwise it returns null.
+ */
 export function describeOtherFormat(start: Uint8Array): string | null {
   const end = start.subarray(0, HEADER_BYTES_MAX).indexOf(LINE_FEED);
   const line = start.subarray(0, Math.max(0, end));

@@ -67,7 +67,10 @@ function parseBody(body: Uint8Array): unknown {
   }
 }
 
-/** Long texts are converted in blocks of about this size. V8 gives each string above 128 KiB new pages, which is several times slower. */
+/**
+ * Long texts are converted in blocks of about this size. V8 gives each string above 128 KiB new pages,
+ * which is several times slower.
+ */
 export const TEXT_BLOCK_BYTES = 64 * 1024;
 
 /** Returns the end of the line with which the bytes from `from` on reach `blockBytes`, or the end of all bytes. */
@@ -76,7 +79,10 @@ export function endOfBlock(bytes: Uint8Array, from: number, blockBytes: number):
   return lineEnd < 0 ? bytes.length : lineEnd + 1;
 }
 
-/** Encodes the texts into one buffer. It first assumes ASCII, which is twice as fast as `encode`, because no bytes are counted. */
+/**
+ * Encodes the texts into one buffer. It first assumes ASCII, which is twice as fast as `encode`,
+ * because no bytes are counted.
+ */
 export function encodeUtf8(texts: readonly string[]): Uint8Array {
   const bytes = new Uint8Array(texts.reduce((sum, text) => sum + text.length, 0));
   let at = 0;

@@ -6,9 +6,9 @@
  * node's own snapshots, and `SnapshotReceiver` the snapshots from the leader. FORMAT.md describes the files.
  *
  * An event reports a vote, an entry or a snapshot only after it is synced, and recovery keeps all that was reported.
- * The log has one write at a time, and entries that arrive in the meantime share the next write (group commit). A failed
- * write or sync is reported once and never retried, and nothing is written after the failure. The node must give each
- * event to Raft before passing the next completion to the storage.
+ * The log has one write at a time, and entries that arrive in the meantime share the next write (group commit).
+ * A failed write or sync is reported once and never retried, and nothing is written after the failure.
+ * The node must give each event to Raft before passing the next completion to the storage.
  */
 import {
   logIndex,
@@ -273,7 +273,9 @@ export class Storage {
     this.#queuedEvents.push(...events);
   }
 
-  /** True while the `reader` gets the lines of a received snapshot. The file is then complete, and its checksum right. */
+  /**
+   * True while the `reader` gets the lines of a received snapshot. The file is then complete, and its checksum right.
+   */
   get isLoadingSnapshot(): boolean {
     return this.#receiver.phase === 'reading';
   }

@@ -27,8 +27,8 @@ export type DiskOperation =
   /** Creates a file, or replaces its whole content. */
   | { readonly op: 'write-file'; readonly path: string; readonly data: Uint8Array }
   /**
-   * Writes at the end of a file, which is created if necessary. `size` is the expected end, in bytes. `append-sync` also
-   * syncs the file, which saves the log a round trip.
+   * Writes at the end of a file, which is created if necessary. `size` is the expected end, in bytes.
+   * `append-sync` also syncs the file, which saves the log a round trip.
    */
   | {
       readonly op: 'append' | 'append-sync';

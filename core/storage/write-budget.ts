@@ -1,6 +1,6 @@
 /**
- * Limits the average rate at which a node writes a file that it does not need for safety, such as keys.txt. Such a file has the
- * whole state, so without a limit each small change would cost as much as all data.
+ * Limits the average rate at which a node writes a file that it does not need for safety, such as keys.txt.
+ * Such a file has the whole state, so without a limit each small change would cost as much as all data.
  *
  * The budget is a token bucket of bytes. A file that is larger than the bucket waits until the bucket has gained the
  * file's whole size. All times are in ms of a monotonic clock.

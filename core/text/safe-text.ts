@@ -3,7 +3,10 @@
  * forge a log line, and secrets are removed. Every program uses these functions for its messages.
  */
 
-/** The characters that a terminal or a log reader interprets: C0, C1, direction marks, invisible characters and line separators. */
+/**
+ * The characters that a terminal or a log reader interprets: C0, C1, direction marks, invisible characters
+ * and line separators.
+ */
 const CONTROL = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 /** Longer keys and names are truncated in a message. */
@@ -53,14 +56,17 @@ export function quoteText(text: string): string {
   return `"${content}"`;
 }
 
-/** Whether the text is the content of a PEM file, also in base64. People give that by mistake where a path is expected. */
+/**
+ * Whether the text is the content of a PEM file, also in base64. People give that by mistake where a path is expected.
+ */
 export function isPem(text: string): boolean {
   return /-----BEGIN|LS0tLS1CRUdJT/.test(text);
 }
 
 /**
- * Prepares an invalid value for an error message. It replaces with `...` what may be a secret: a PEM text, the login and the
- * query of a URL, and the password of `name:password`. Pass a list as a whole, because a password may contain a comma.
+ * Prepares an invalid value for an error message. It replaces with `...` what may be a secret: a PEM text,
+ * the login and the query of a URL, and the password of `name:password`. Pass a list as a whole, because a password
+ * may contain a comma.
  */
 export function withoutSecrets(value: string): string {
   if (isPem(value)) return '-----BEGIN ...';

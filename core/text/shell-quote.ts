@@ -5,8 +5,8 @@
 const WINDOWS_PATH = /^[A-Za-z]:(\\[\p{L}\d ()._~-]+)+$/u;
 
 /**
- * Quotes a word of a printed command, so that bash, zsh and our prompt read it as `word`. Addresses need this too: zsh takes
- * `[::1]:2379` for a file pattern. zsh also replaces `=name` by the path of a program.
+ * Quotes a word of a printed command, so that bash, zsh and our prompt read it as `word`. Addresses need this too:
+ * zsh takes `[::1]:2379` for a file pattern. zsh also replaces `=name` by the path of a program.
  */
 export function shellQuote(word: string): string {
   if (WINDOWS_PATH.test(word)) return `"${word}"`;

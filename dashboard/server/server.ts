@@ -1,6 +1,6 @@
 /**
- * The dashboard's server, which serves its files and its API to browsers. It runs inside the proxy, which passes it each
- * request that is not for health or metrics. guard.ts and login.ts decide which requests are allowed.
+ * The dashboard's server, which serves its files and its API to browsers. It runs inside the proxy, which passes it
+ * each request that is not for health or metrics. guard.ts and login.ts decide which requests are allowed.
  *
  *   GET  /                       the dashboard and its files
  *   GET  /api/about              what this viewer may see and do, and the names of cluster, proxy and nodes
@@ -371,7 +371,8 @@ export class DashboardServer {
       // With `bytesMax` 0, the node chooses the size of each chunk.
       return readBeginning((offset) => observer.readFile({ path, offset, bytesMax: 0 })).catch(
         (error: unknown) => {
-          // This is no failure: a running node deletes old files with each snapshot, also just after it has listed them.
+          // This is no failure: a running node deletes old files with each snapshot, also just
+          // after it has listed them.
           if ((error as Error).cause === grpcStatus.NOT_FOUND && allowedPath(path) !== null)
             return null;
           throw error;

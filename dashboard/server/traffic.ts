@@ -16,7 +16,9 @@ const REQUESTS_PER_WRITE = 20;
 /** A round must end before the HTTP server closes the browser's connection (server.ts). */
 const TIMEOUT_MS = 20_000;
 
-/** Writes and reads keys below `demo/`. `round` counts from 0. No request waits for an earlier one, and none is retried. */
+/**
+ * Writes and reads keys below `demo/`. `round` counts from 0. No request waits for an earlier one, and none is retried.
+ */
 export async function sendRound(
   upstream: Upstream,
   caller: ApiCall['caller'],

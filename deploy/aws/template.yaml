@@ -1,7 +1,7 @@
 # What all hosts of a Relevo cluster share: a key, a security group, and the description of an instance.
 #
-# The instances are not part of the stack. `npm run aws -- up` launches them from the launch template below. So no update
-# or rollback of the stack can replace a node, and a terminated instance stays terminated. See docs/ec2.md.
+# The instances are not part of the stack. `npm run aws -- up` launches them from the launch template below.
+# So no update or rollback of the stack can replace a node, and a terminated instance stays terminated. See docs/ec2.md.
 AWSTemplateFormatVersion: '2010-09-09'
 Description: The key, the security group and the launch template of a Relevo cluster
 

@@ -1,4 +1,5 @@
-// A web application with sessions, a rate limit and a background job. All of its state is in Relevo, so you can run several copies.
+// A web application with sessions, a rate limit and a background job. All of its state is in Relevo,
+// so you can run several copies.
 // Start a cluster. Then run this in this folder:  npm install,  and then  SESSION_SECRET=... PORT=3000 npm start
 import { setTimeout as sleep } from 'node:timers/promises';
 import { callbackify, promisify } from 'node:util';

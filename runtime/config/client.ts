@@ -1,6 +1,6 @@
 /**
- * Loads the configuration of the command `relevo`: which proxies it calls, and with which certificates. If no endpoints are
- * set, the command uses the cluster that runs in its working directory.
+ * Loads the configuration of the command `relevo`: which proxies it calls, and with which certificates.
+ * If no endpoints are set, the command uses the cluster that runs in its working directory.
  */
 import { join } from 'node:path';
 import { hostOf } from '../text/addresses.js';
@@ -25,7 +25,10 @@ export interface ClientConfig extends Omit<ClientValues, 'authority' | 'certific
   readonly tls: Profile | null;
   /** The id or the name that the cluster must have, or null if any cluster is accepted. */
   readonly clusterId: string | null;
-  /** Why the working directory's cluster is unreachable, or null. Loading still succeeds, because some commands need no cluster. */
+  /**
+   * Why the working directory's cluster is unreachable, or null. Loading still succeeds, because some
+   * commands need no cluster.
+   */
   readonly unreachableReason: string | null;
   /** Whether the user has set `timeoutMs`. With the default, a command fails earlier if the cluster is down. */
   readonly isTimeoutGiven: boolean;
@@ -35,9 +38,9 @@ export interface ClientConfig extends Omit<ClientValues, 'authority' | 'certific
 const NO_FILES = { authority: null, certificate: null, key: null };
 
 /**
- * Loads the settings. The order of precedence: flags (`argv` without the program's name), `environment`, `.env` in
- * `directory`, the cluster that runs in `workingDirectory`, defaults. The result is frozen. Throws a ConfigError that names every
- * wrong setting.
+ * Loads the settings. The order of precedence: flags (`argv` without the program's name), `environment`,
+ * `.env` in `directory`, the cluster that runs in `workingDirectory`, defaults. The result is frozen.
+ * Throws a ConfigError that names every wrong setting.
  */
 export function loadClientConfig(
   argv: readonly string[],

@@ -1,6 +1,6 @@
 /**
- * Generates two files from the tables of settings: .env.example has the usual settings, and docs/settings.md has all of them.
- * `npm run generate` writes both, and a test fails if one is stale.
+ * Generates two files from the tables of settings: .env.example has the usual settings, and docs/settings.md has all
+ * of them. `npm run generate` writes both, and a test fails if one is stale.
  */
 import type { Setting, SettingTable } from './setting.js';
 import {

@@ -1,6 +1,6 @@
 /**
- * Says what replaces each flag of etcd 3.4 to 3.7. A user who starts Relevo with etcd's flags or `ETCD_*` variables gets this
- * advice. Relevo never uses their values, because most need a decision by the operator.
+ * Says what replaces each flag of etcd 3.4 to 3.7. A user who starts Relevo with etcd's flags or `ETCD_*` variables
+ * gets this advice. Relevo never uses their values, because most need a decision by the operator.
  */
 import type { Environment } from './sources/names.js';
 

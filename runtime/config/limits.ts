@@ -1,6 +1,6 @@
 /**
- * Computes the limits that have no setting of their own. They become part of the configuration of a node or a proxy. Most follow
- * from a related setting, so an operator changes one value, and the limits stay in proportion.
+ * Computes the limits that have no setting of their own. They become part of the configuration of a node or a proxy.
+ * Most follow from a related setting, so an operator changes one value, and the limits stay in proportion.
  */
 import { WINDOW_BYTES, WINDOW_REQUESTS } from '#core/api/sizes.js';
 import type { MemoryBudget } from '#core/memory/budget.js';
@@ -36,7 +36,9 @@ export interface NodeLimits extends ConnectionLimits {
   /** The maximum number of sessions in the cluster while this node leads. */
   readonly sessionsMax: number;
   readonly sessionTimeoutMs: number;
-  /** How many entries before a snapshot stay in the log, so that a follower that is a little behind needs no snapshot. */
+  /**
+   * How many entries before a snapshot stay in the log, so that a follower that is a little behind needs no snapshot.
+   */
   readonly trailingEntries: number;
   /** The maximum total size of these entries, in bytes. */
   readonly trailingBytes: number;

@@ -1,6 +1,6 @@
 /**
- * Reads the settings that `npm start` needs to lay out its local cluster, from the environment and then from .env. The nodes
- * and proxies that it starts read the other settings themselves, except those that must differ for each process.
+ * Reads the settings that `npm start` needs to lay out its local cluster, from the environment and then from .env. The
+ * nodes and proxies that it starts read the other settings themselves, except those that must differ for each process.
  */
 import type { Environment } from './sources/names.js';
 import type { NodeAddress } from './node-list.js';
@@ -22,7 +22,9 @@ const CLUSTER_WIDE_SETTINGS = {
   proxyHttpPort: PROXY_SETTINGS.httpPort,
 } as const;
 
-/** The settings for an operator's own certificates. `npm start` refuses them, because its own clients could not connect. */
+/**
+ * The settings for an operator's own certificates. `npm start` refuses them, because its own clients could not connect.
+ */
 export const OWN_CERTIFICATES = Object.values({
   ...CLIENT_PORT_FILES,
   ...PEER_FILES,

@@ -1,6 +1,6 @@
 /**
- * Parses and formats NODES, the list of nodes with which a cluster forms, and computes the cluster id from it. Processes also
- * exchange such lists as text, so each list has one canonical form.
+ * Parses and formats NODES, the list of nodes with which a cluster forms, and computes the cluster id from it.
+ * Processes also exchange such lists as text, so each list has one canonical form.
  */
 import { createHash } from 'node:crypto';
 import { parseEndpoint, endpointText, PORT_MAX } from '../text/addresses.js';
@@ -31,8 +31,8 @@ export interface NodeAddress {
 }
 
 /**
- * The parser of NODES. Each entry is `host`, `host:port` or `host:port/peerPort`. Either all entries begin with `id=`, or none: then the ids are
- * 1, 2, 3 and so on, in the order of the list.
+ * The parser of NODES. Each entry is `host`, `host:port` or `host:port/peerPort`. Either all entries begin with `id=`,
+ * or none: then the ids are 1, 2, 3 and so on, in the order of the list.
  */
 export const nodes: Parser<readonly NodeAddress[]> = {
   expected:
@@ -60,8 +60,8 @@ export function formatNodeList(list: readonly NodeAddress[]): string {
 }
 
 /**
- * The id of a cluster that forms with these nodes, such as `relevo-1f2e3d4c`: its name, and a hash of that name and the ids of
- * the nodes. Data directories keep it, so later changes of the nodes or their addresses do not change it.
+ * The id of a cluster that forms with these nodes, such as `relevo-1f2e3d4c`: its name, and a hash of that name and the
+ * ids of the nodes. Data directories keep it, so later changes of the nodes or their addresses do not change it.
  */
 export function computeClusterId(clusterName: string, list: readonly NodeAddress[]): string {
   const ids = list.map(({ id }) => id).join(',');
@@ -78,8 +78,8 @@ export function shortenNodeList(list: string): string {
 }
 
 /**
- * Returns whether two lists give one id different addresses, or one address different ids. A list that only lacks members does
- * not conflict, because it may be from before they joined.
+ * Returns whether two lists give one id different addresses, or one address different ids.
+ * A list that only lacks members does not conflict, because it may be from before they joined.
  */
 export function listsConflict(
   first: readonly NodeAddress[],

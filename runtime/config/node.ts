@@ -1,6 +1,6 @@
 /**
- * Loads the configuration of a node. It reads the settings (settings/node.ts), finds the node's own entry in NODES, computes
- * the defaults that depend on other settings, and checks that the settings fit together.
+ * Loads the configuration of a node. It reads the settings (settings/node.ts), finds the node's own entry in NODES,
+ * computes the defaults that depend on other settings, and checks that the settings fit together.
  */
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
@@ -36,7 +36,10 @@ import { budgetMemory, warnAboutMemory } from './host/capacity.js';
 
 /** If one of these is set, the node does not belong to the cluster that `npm start` keeps in the directory. */
 const CLUSTER_SELECTORS = ['NODES', 'CLUSTER_NAME', 'DATA_DIR'];
-/** Each of these settings selects one specific node. Without them, the process may become any local node that is not running. */
+/**
+ * Each of these settings selects one specific node. Without them, the process may become any local node
+ * that is not running.
+ */
 const NODE_SELECTORS = ['NODE_ID', 'NODE_NAME', 'DATA_DIR', 'HTTP_PORT'];
 /** With ELECTION_TIMEOUT=auto, a node uses this range while it knows no leader. */
 const TIMEOUT_WITHOUT_LEADER: MsRange = { min: 1_000, max: 2_000 };
@@ -55,7 +58,10 @@ const WELL_KNOWN_NAMES: ReadonlyMap<number, string> = new Map([
 
 type NodeValues = ValuesOf<typeof NODE_SETTINGS>;
 
-/** The settings (settings/node.ts) with their defaults, and what follows from them. Times are in milliseconds, sizes in bytes. */
+/**
+ * The settings (settings/node.ts) with their defaults, and what follows from them.
+ * Times are in milliseconds, sizes in bytes.
+ */
 export interface NodeConfig extends NodeValues, NodeLimits {
   readonly memory: MemoryBudget;
   readonly nodeId: number;
@@ -67,7 +73,9 @@ export interface NodeConfig extends NodeValues, NodeLimits {
   readonly name: string;
   /** NODES in its canonical form: `id=host:port` entries, sorted by id and separated by commas. */
   readonly nodeList: string;
-  /** True if the user has not set NODES, and the list is that of the cluster that `npm start` has left in the directory. */
+  /**
+   * True if the user has not set NODES, and the list is that of the cluster that `npm start` has left in the directory.
+   */
   readonly hasSavedNodes: boolean;
   /** The id with which a new cluster forms. A node that has data keeps the id in its data directory. */
   readonly clusterId: string;
@@ -75,7 +83,10 @@ export interface NodeConfig extends NodeValues, NodeLimits {
   readonly mustJoin: boolean;
   /** An absolute path. */
   readonly dataDirectory: string;
-  /** True if the election timeout adapts to the measured delays. The range below then applies only while no leader is known. */
+  /**
+   * True if the election timeout adapts to the measured delays. The range below then applies only
+   * while no leader is known.
+   */
   readonly adaptive: boolean;
   readonly electionTimeoutMsMin: number;
   /** If equal to the minimum, the timeout is fixed, and a lost connection does not start an early election. */
@@ -149,9 +160,9 @@ export function loadNodeConfig(
 }
 
 /**
- * Returns the configuration of each node that this process may become, sorted by id. There are several if NODES lists several
- * on this machine, as its default does, and no setting selects one. Arguments and errors are those of `loadNodeConfig`,
- * but `words` may begin with the node's port or id, and its election timeout: `6787 10s`.
+ * Returns the configuration of each node that this process may become, sorted by id. There are several if NODES
+ * lists several on this machine, as its default does, and no setting selects one. Arguments and errors are those of
+ * `loadNodeConfig`, but `words` may begin with the node's port or id, and its election timeout: `6787 10s`.
  */
 export function loadNodeChoices(
   words: readonly string[],

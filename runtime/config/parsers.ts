@@ -1,6 +1,6 @@
 /**
- * The parsers that turn the text of a setting into its value. The tables in settings/ name one for each setting. A parser
- * returns null for an invalid text, and its `expected` then becomes the error message.
+ * The parsers that turn the text of a setting into its value. The tables in settings/ name one for each setting.
+ * A parser returns null for an invalid text, and its `expected` then becomes the error message.
  */
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
@@ -108,7 +108,10 @@ export const name: Parser<string> = {
   parse: (text) => (/^[\p{L}\p{N}][\p{L}\p{N}._-]{0,39}$/u.test(text) ? text : null),
 };
 
-/** As in etcd, a name is refused: Debian and Ubuntu resolve a machine's own name to 127.0.1.1, which no other machine reaches. */
+/**
+ * As in etcd, a name is refused: Debian and Ubuntu resolve a machine's own name to 127.0.1.1,
+ * which no other machine reaches.
+ */
 export const listenAddress: Parser<string> = {
   expected:
     'expected an IP address of this machine without a port, or 0.0.0.0 for all. A host name is not allowed, ' +

@@ -1,6 +1,6 @@
 /**
- * Converts between the two ways to locate a member: etcd's member API uses peer URLs, and Relevo uses an address as in NODES.
- * With this, `etcdctl member add` and `etcdctl member list` work on a Relevo cluster.
+ * Converts between the two ways to locate a member: etcd's member API uses peer URLs, and Relevo uses an address as
+ * in NODES. With this, `etcdctl member add` and `etcdctl member list` work on a Relevo cluster.
  */
 import { parseNodeAddress, formatNodeAddress, PEER_PORT_OFFSET } from './node-list.js';
 import { endpointText } from '../text/addresses.js';
@@ -38,8 +38,9 @@ export function hasAnyUrl(member: MemberAddress, urls: readonly string[]): boole
 }
 
 /**
- * Derives the address of a new member from its first peer URL, assuming the default offset between its ports. Returns an empty
- * text if that address is invalid or one of `others` uses it. The cluster then learns the address when the node connects.
+ * Derives the address of a new member from its first peer URL, assuming the default offset between its ports.
+ * Returns an empty text if that address is invalid or one of `others` uses it. The cluster then learns the address
+ * when the node connects.
  */
 export function addressFromUrls(
   [url = '']: readonly string[],

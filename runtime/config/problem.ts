@@ -32,7 +32,10 @@ export class ConfigError extends Error {
   }
 }
 
-/** Returns true for an environment variable without the prefix RELEVO_. Such a variable may be meant for another program. */
+/**
+ * Returns true for an environment variable without the prefix RELEVO_. Such a variable may be meant
+ * for another program.
+ */
 function isFromEnvironment({ name, given }: Problem): boolean {
   return given.includes('(environment)') && prefixedName(name) !== name;
 }

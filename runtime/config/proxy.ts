@@ -1,6 +1,6 @@
 /**
- * Loads the configuration of a proxy. It reads the settings (settings/proxy.ts), checks that they fit together, and groups
- * those of the dashboard and of the etcd back end.
+ * Loads the configuration of a proxy. It reads the settings (settings/proxy.ts), checks that they fit together,
+ * and groups those of the dashboard and of the etcd back end.
  */
 import { hostname } from 'node:os';
 import { REQUEST_BYTES_CEILING } from '#core/api/sizes.js';
@@ -27,7 +27,10 @@ const GRPC_OVERHEAD_BYTES = 512 * 1024;
 type ProxyValues = ValuesOf<typeof PROXY_SETTINGS>;
 type BackendValues = ValuesOf<typeof BACKEND_SETTINGS>;
 
-/** The settings (settings/proxy.ts) with their defaults, and what follows from them. Times are in milliseconds, sizes in bytes. */
+/**
+ * The settings (settings/proxy.ts) with their defaults, and what follows from them.
+ * Times are in milliseconds, sizes in bytes.
+ */
 export interface ProxyConfig
   extends Omit<ProxyValues, 'dashboard' | keyof BackendValues>, ConnectionLimits {
   readonly memory: MemoryBudget;
@@ -162,7 +165,10 @@ function buildBackend(values: ProxyValues, directory: string): EtcdBackend | nul
   };
 }
 
-/** Returns the `host:port` at which clients reach a proxy. If it listens on all addresses, this has the name of its host. */
+/**
+ * Returns the `host:port` at which clients reach a proxy. If it listens on all addresses,
+ * this has the name of its host.
+ */
 export function proxyEndpoint(host: string, port: number): string {
   const isWildcard = host === '0.0.0.0' || host === '::';
   return endpointText(isWildcard ? hostname() : host, port);

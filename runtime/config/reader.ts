@@ -1,6 +1,6 @@
 /**
- * Parses a table of settings from its sources, for the loaders of nodes, proxies and clients. It collects the problems instead
- * of stopping at the first, so that one error can list them all.
+ * Parses a table of settings from its sources, for the loaders of nodes, proxies and clients.
+ * It collects the problems instead of stopping at the first, so that one error can list them all.
  */
 import { withoutSecrets } from '#core/text/safe-text.js';
 import { ConfigError, type Problem } from './problem.js';
@@ -24,8 +24,8 @@ export class SettingsReader {
   }
 
   /**
-   * Checks a combination of settings. `findProblem` returns a message, which is reported for the first of `settings`, or null.
-   * The check is skipped if one of the settings is already invalid, so that one mistake causes one error.
+   * Checks a combination of settings. `findProblem` returns a message, which is reported for the first of `settings`,
+   * or null. The check is skipped if one of the settings is already invalid, so that one mistake causes one error.
    */
   check(settings: readonly Setting<unknown>[], findProblem: () => string | null): void {
     if (settings.some(({ name }) => this.#invalidNames.has(name))) return;

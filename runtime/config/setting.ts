@@ -21,7 +21,10 @@ export interface Setting<Value> {
   readonly default: string | null;
   /** The default for documentation and messages. It describes the default in words if there is no fixed one. */
   readonly defaultText: string;
-  /** Says what the setting does, and names its values or its unit unless the default shows them. Literal values are in backticks. */
+  /**
+   * Says what the setting does, and names its values or its unit unless the default shows them.
+   * Literal values are in backticks.
+   */
   readonly description: string;
   readonly parser: Parser<Value>;
 }

@@ -1,6 +1,7 @@
 /**
- * Checks the settings for TLS of a node or proxy. Connections to other machines need TLS, unless PLAINTEXT allows them. A
- * setting that would have no effect is an error, because the operator would wrongly believe that it protects the cluster.
+ * Checks the settings for TLS of a node or proxy. Connections to other machines need TLS, unless PLAINTEXT allows them.
+ * A setting that would have no effect is an error, because the operator would wrongly believe that it
+ * protects the cluster.
  */
 import { hasClusterTls, checkPlaintextHosts } from '../tls/index.js';
 import type { NodeAddress } from './node-list.js';
@@ -74,9 +75,10 @@ export function checkProxyTls(
 }
 
 /**
- * Reports unencrypted connections to or from other machines. It reports only one problem, because one remedy solves all. The
- * outgoing connections come first: an error about the listen address names a variable such as HOST, which the user may have set
- * for another program. `listenAddress` is null if that port has TLS. The error suggests `certificateSetting` for it.
+ * Reports unencrypted connections to or from other machines. It reports only one problem, because one remedy
+ * solves all. The outgoing connections come first: an error about the listen address names a variable such as HOST,
+ * which the user may have set for another program. `listenAddress` is null if that port has TLS.
+ * The error suggests `certificateSetting` for it.
  */
 function checkPlaintext(
   reader: SettingsReader,
@@ -97,7 +99,10 @@ function checkPlaintext(
   }
 }
 
-/** Reports settings that have no effect without another one. `alsoNeedCertificate` lists further ones that need CERT_FILE. */
+/**
+ * Reports settings that have no effect without another one. `alsoNeedCertificate` lists further ones
+ * that need CERT_FILE.
+ */
 function checkDependencies(
   reader: SettingsReader,
   values: Values,

@@ -1,7 +1,7 @@
 /**
- * Lists one level of keys, for `relevo ls --folders` and the data browser, so it uses nothing of Node. A folder is a key prefix that ends
- * with a slash. etcd's API has only ranges, so a folder is listed by reading keys in order, and skipping to the end of each
- * subfolder. The cost thus depends on what is shown, and not on the number of keys.
+ * Lists one level of keys, for `relevo ls --folders` and the data browser, so it uses nothing of Node. A folder is
+ * a key prefix that ends with a slash. etcd's API has only ranges, so a folder is listed by reading keys in order,
+ * and skipping to the end of each subfolder. The cost thus depends on what is shown, and not on the number of keys.
  */
 
 export const PAGE_ENTRIES = 100;

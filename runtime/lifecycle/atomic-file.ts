@@ -1,6 +1,6 @@
 /**
- * Writes files atomically, for commands that save backups or certificates. A file gets its final name only when it is complete
- * and synced, so a crash or a full disk never leaves half a file under that name.
+ * Writes files atomically, for commands that save backups or certificates. A file gets its final name only when it is
+ * complete and synced, so a crash or a full disk never leaves half a file under that name.
  */
 import { randomBytes } from 'node:crypto';
 import {
@@ -36,12 +36,14 @@ export interface AtomicFileOptions {
   readonly replaces?: boolean;
 }
 
-/** A temporary name has the final name, the process id, and a random part, because process ids repeat across containers. */
+/**
+ * A temporary name has the final name, the process id, and a random part, because process ids repeat across containers.
+ */
 const TEMPORARY_NAME = /^(.*)\.(\d+)-[0-9a-f]{8}\.tmp$/s;
 
 /**
- * Writes to a unique temporary file beside `path`, so that two writers never mix their bytes. On an error, the constructor and
- * the methods remove the temporary file and throw `WriteFailed`.
+ * Writes to a unique temporary file beside `path`, so that two writers never mix their bytes.
+ * On an error, the constructor and the methods remove the temporary file and throw `WriteFailed`.
  */
 export class AtomicFile {
   readonly #path: string;

@@ -11,8 +11,9 @@ export function optimiseEarlier(): void {
 }
 
 /**
- * Compiles all functions of the modules that `load` imports first, and keeps their bytecode. V8 otherwise compiles a function
- * at its first call, so a new leader would compile its code while requests wait. The flags affect the whole process.
+ * Compiles all functions of the modules that `load` imports first, and keeps their bytecode.
+ * V8 otherwise compiles a function at its first call, so a new leader would compile its code while requests wait.
+ * The flags affect the whole process.
  */
 export async function importCompiled<Module>(load: () => Promise<Module>): Promise<Module> {
   if (parseInt(process.versions.node) !== 24) return load();

@@ -1,6 +1,6 @@
 /**
- * Measures how long the state machine of a node or a proxy takes for each type of event. `EventLoop` records the times in plain
- * counters, which is cheap. The counters become Prometheus histograms only when the metrics are requested.
+ * Measures how long the state machine of a node or a proxy takes for each type of event. `EventLoop` records the times
+ * in plain counters, which is cheap. The counters become Prometheus histograms only when the metrics are requested.
  */
 import { addDuration, newDurations, type Durations } from '#core/diagnostics/durations.js';
 import type { BucketReading, Metrics } from '../telemetry/index.js';

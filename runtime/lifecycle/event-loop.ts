@@ -1,6 +1,7 @@
 /**
- * Runs a pure state machine, such as that of a node or a proxy, in a real process. The machine has no clock and no timers. This
- * loop passes the current time with each event, and sends a `tick` event when the machine's deadline is reached.
+ * Runs a pure state machine, such as that of a node or a proxy, in a real process.
+ * The machine has no clock and no timers. This loop passes the current time with each event, and sends a `tick` event
+ * when the machine's deadline is reached.
  */
 import { performance } from 'node:perf_hooks';
 import { EventDurations } from './event-durations.js';
@@ -31,16 +32,19 @@ export class EventLoop<Event extends { readonly type: string }> {
   #isTickScheduled = false;
 
   /**
-   * `claim` is the time-limited lock on the data directory. After a pause, or while the disk hangs, another process may
-   * have taken over the directory and act as this node. Until the claim is renewed, the machine must not answer, vote or count
-   * replies, so events wait. If the directory is lost, the waiting events are never handled, and the process exits.
+   * `claim` is the time-limited lock on the data directory. After a pause, or while the disk hangs, another process
+   * may have taken over the directory and act as this node. Until the claim is renewed, the machine must not answer,
+   * vote or count replies, so events wait. If the directory is lost, the waiting events are never handled,
+   * and the process exits.
    */
   constructor(onError: (error: unknown) => void, claim: DirectoryClaim = PERMANENT_CLAIM) {
     this.#onError = onError;
     this.#claim = claim;
   }
 
-  /** Starts to pass events to `machine`. Earlier events are dropped, so their sources can be created before the machine. */
+  /**
+   * Starts to pass events to `machine`. Earlier events are dropped, so their sources can be created before the machine.
+   */
   run(machine: StateMachine<Event>): void {
     this.#machine = machine;
   }

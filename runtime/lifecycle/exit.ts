@@ -1,4 +1,6 @@
-/** Defines how a node or a proxy ends. The exit status tells a supervisor such as systemd whether a restart can help. */
+/**
+ * Defines how a node or a proxy ends. The exit status tells a supervisor such as systemd whether a restart can help.
+ */
 
 /** The exit statuses. `broken` (EX_SOFTWARE of sysexits) means a violated invariant or a failed disk. */
 export const EXIT = { ok: 0, failed: 1, wrongSettings: 2, broken: 70 } as const;

@@ -1,6 +1,6 @@
 /**
- * Explains a "permission denied" error for a file that belongs to another user. This typically happens after a command was run
- * once with sudo. The messages about settings, certificates and data directories add this explanation.
+ * Explains a "permission denied" error for a file that belongs to another user. This typically happens after a command
+ * was run once with sudo. The messages about settings, certificates and data directories add this explanation.
  */
 import { accessSync, constants, readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -21,8 +21,9 @@ export function userName(userId: number): string {
 }
 
 /**
- * Returns a message with a remedy if another user owns `path` and this process lacks `access` to it, and otherwise null. If the
- * path is missing or hidden, its nearest visible parent is checked. `tree` is the path for the suggested `chown -R`.
+ * Returns a message with a remedy if another user owns `path` and this process lacks `access` to it,
+ * and otherwise null. If the path is missing or hidden, its nearest visible parent is checked.
+ * `tree` is the path for the suggested `chown -R`.
  */
 export function ownerProblem(path: string, access: 'read' | 'write', tree = path): string | null {
   const user = process.geteuid?.();

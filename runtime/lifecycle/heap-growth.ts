@@ -16,16 +16,16 @@ const GARBAGE_BYTES = 96 * 1024 * 1024;
 const LARGE_HEAP_GARBAGE_FRACTION = 0.3;
 const PERCENT_MAX = 300;
 /**
- * Above this heap size, V8's incremental marking task is turned off. V8 plans half a second for the task. When marking is late,
- * allocations must do the marking, which stalls the process for seconds. Without the task, the work is spread evenly.
- * This has no effect on Node 24, which reads the flag only at its start.
+ * Above this heap size, V8's incremental marking task is turned off. V8 plans half a second for the task.
+ * When marking is late, allocations must do the marking, which stalls the process for seconds.
+ * Without the task, the work is spread evenly. This has no effect on Node 24, which reads the flag only at its start.
  */
 const MARKING_TASK_BYTES_MAX = 512 * 1024 * 1024;
 
 /**
- * Node 24 starts a full collection for every few dozen MiB of buffers, even if they die young. With large values that takes up to
- * a third of the processor. With these flags, young collections free such buffers, and surviving buffers count like the
- * heap.
+ * Node 24 starts a full collection for every few dozen MiB of buffers, even if they die young.
+ * With large values that takes up to a third of the processor. With these flags, young collections free such buffers,
+ * and surviving buffers count like the heap.
  */
 const BUFFER_FLAGS_OF_NODE_24 = [
   '--scavenger-max-new-space-capacity-mb=8',
@@ -69,8 +69,8 @@ export function limitHeapGrowth(): void {
 }
 
 /**
- * Forces full collections while the process is near the end of its memory. A forced collection pauses the process, so at
- * all other times V8 decides when to collect.
+ * Forces full collections while the process is near the end of its memory. A forced collection pauses the process,
+ * so at all other times V8 decides when to collect.
  */
 export function collectWhenScarce({ runtime, clients, data, snapshots, log }: MemoryBudget): void {
   const residentBytesMax = clients + data + snapshots + log + runtime * (1 - SCARCE_FRACTION);

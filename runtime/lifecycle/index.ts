@@ -1,4 +1,7 @@
-/** The public interface for running a node or a proxy as a process: the event loop, start and stop, and the directory lock. */
+/**
+ * The public interface for running a node or a proxy as a process: the event loop, start and stop,
+ * and the directory lock.
+ */
 export { bucketReading, type EventDurations } from './event-durations.js';
 export { addClientMemoryMetric, addMemoryMetrics, addProcessMetrics } from './process-metrics.js';
 export { loadIdentities, loadIdentity, chooseHttpIdentity } from './tls-identities.js';

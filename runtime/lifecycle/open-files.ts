@@ -1,6 +1,6 @@
 /**
- * Divides the file descriptors of a process among its ports, because each connection needs a descriptor. Some descriptors
- * are reserved: without a free descriptor, a process can neither write a snapshot nor connect to a peer.
+ * Divides the file descriptors of a process among its ports, because each connection needs a descriptor. Some
+ * descriptors are reserved: without a free descriptor, a process can neither write a snapshot nor connect to a peer.
  */
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
@@ -37,14 +37,20 @@ export function isOutOfDescriptors(error: unknown): boolean {
 /** The limit for a port that the process does not have, such as the peer port of a proxy. */
 export const NO_CONNECTIONS: ConnectionLimits = { connectionsMax: 0 };
 
-/** For Node.js itself (20), data files (12 during a snapshot), connections to up to 8 peers, and forwarded admin calls. */
+/**
+ * For Node.js itself (20), data files (12 during a snapshot), connections to up to 8 peers, and forwarded admin calls.
+ */
 const RESERVED_DESCRIPTORS = 64;
 /** The minimum that leaves room for peers, monitoring and a few clients. */
 const OPEN_FILES_MIN = 128;
-/** The peer port and the HTTP port (side ports) may each use an eighth of the available descriptors, but at least 16. */
+/**
+ * The peer port and the HTTP port (side ports) may each use an eighth of the available descriptors, but at least 16.
+ */
 const SIDE_PORT_MIN = 16;
 const SIDE_PORT_FRACTION = 1 / 8;
-/** The limit on client connections is the clients' memory divided by this size, so TLS connections leave room for calls. */
+/**
+ * The limit on client connections is the clients' memory divided by this size, so TLS connections leave room for calls.
+ */
 const MEMORY_BYTES_PER_CONNECTION = 112 * 1024;
 /** The HTTP port may have this fraction of the default connection limit. */
 const HTTP_PORT_FRACTION = 1 / 4;
@@ -56,8 +62,8 @@ const REMEDY =
   'docker run --ulimit nofile=65536:65536';
 
 /**
- * Returns the limits of each port: as requested, or lower if there are too few descriptors. `openFilesMax` may be Infinity.
- * Throws StartRefused if `openFilesMax` is below OPEN_FILES_MIN.
+ * Returns the limits of each port: as requested, or lower if there are too few descriptors.
+ * `openFilesMax` may be Infinity. Throws StartRefused if `openFilesMax` is below OPEN_FILES_MIN.
  */
 export function budgetDescriptors(
   requested: RequestedLimits,
@@ -88,7 +94,10 @@ export function budgetDescriptors(
   return { clients, peers, http, warning: hasTooFewConnections === true ? warning : null };
 }
 
-/** Returns the limit of this process, or Infinity if none is known. Node has already raised the soft limit to the hard limit. */
+/**
+ * Returns the limit of this process, or Infinity if none is known. Node has already raised the soft
+ * limit to the hard limit.
+ */
 function readOpenFilesLimit(): number {
   if (process.platform === 'darwin') {
     // There is no /proc, but a shell inherits the limit. `ulimit` may print "unlimited".
@@ -98,7 +107,10 @@ function readOpenFilesLimit(): number {
   return Number(/^Max open files +(\d+)/m.exec(limits)?.[1] ?? Infinity);
 }
 
-/** Returns the descriptors that a port needs, including those of rejected connections that are still reading their error. */
+/**
+ * Returns the descriptors that a port needs, including those of rejected connections that are still
+ * reading their error.
+ */
 const countDescriptors = ({ connectionsMax }: ConnectionLimits): number =>
   connectionsMax === 0 ? 0 : connectionsMax + rejectedMaxFor(connectionsMax);
 

@@ -1,6 +1,6 @@
 /**
- * One timer for the periodic checks of a process. Waking an idle process costs more than such a check does, so all checks
- * run together.
+ * One timer for the periodic checks of a process. Waking an idle process costs more than such a check does,
+ * so all checks run together.
  */
 
 const POLL_MS = 500;
@@ -9,8 +9,8 @@ const polls = new Set<() => void>();
 let timer: NodeJS.Timeout | undefined;
 
 /**
- * Calls `check` every `intervalMs`. The first call may come up to 500 ms early. Returns a function that stops the calls. The
- * timer does not keep the process alive.
+ * Calls `check` every `intervalMs`. The first call may come up to 500 ms early. Returns a function that stops
+ * the calls. The timer does not keep the process alive.
  */
 export function startPolling(intervalMs: 500 | 1_000, check: () => void): () => void {
   let elapsedMs = 0;

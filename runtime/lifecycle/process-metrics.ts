@@ -1,4 +1,7 @@
-/** Registers the metrics of both nodes and proxies: heap sizes, event durations, internal errors, and certificate expiry. */
+/**
+ * Registers the metrics of both nodes and proxies: heap sizes, event durations, internal errors,
+ * and certificate expiry.
+ */
 import process from 'node:process';
 import { getHeapStatistics } from 'node:v8';
 import { warningStart, type Validity } from '#core/diagnostics/certificate-expiry.js';

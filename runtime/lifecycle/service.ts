@@ -1,6 +1,6 @@
 /**
- * Runs a node or a proxy as a program. Their entry points call `runService`, so both handle --help, invalid settings, logging,
- * systemd, signals and exit statuses in the same way.
+ * Runs a node or a proxy as a program. Their entry points call `runService`, so both handle --help, invalid settings,
+ * logging, systemd, signals and exit statuses in the same way.
  */
 import { basename, dirname } from 'node:path';
 import process from 'node:process';
@@ -43,8 +43,8 @@ export interface ServiceTools {
 }
 
 /**
- * Starts a service, and stops it on SIGINT or SIGTERM. An invalid setting, or a port or directory that cannot be used, ends the
- * process with status 2 and a message that names the remedy.
+ * Starts a service, and stops it on SIGINT or SIGTERM. An invalid setting, or a port or directory that cannot be used,
+ * ends the process with status 2 and a message that names the remedy.
  *
  * @param argv The arguments, without the name of the program.
  * @param usage Returns the --help text.
@@ -86,7 +86,10 @@ export async function runService<Config extends ServiceConfig>(
 
 type Start<Config> = (config: Config, tools: ServiceTools) => Promise<RunningService>;
 
-/** Returns false if another process holds the data directory and `hasAlternatives` is true. Any other failure ends the process. */
+/**
+ * Returns false if another process holds the data directory and `hasAlternatives` is true.
+ * Any other failure ends the process.
+ */
 async function tryStart<Config extends ServiceConfig>(
   config: Config,
   start: Start<Config>,
@@ -106,7 +109,8 @@ async function tryStart<Config extends ServiceConfig>(
     setImmediate(() => process.exit(isSetupError ? EXIT.wrongSettings : EXIT.broken));
   };
   const onUncaught = (error: unknown): void => {
-    // grpc-js throws this if it refuses a call at the peer port that the caller has already reset. Only that call is affected.
+    // grpc-js throws this if it refuses a call at the peer port that the caller has already reset.
+    // Only that call is affected.
     const isResetCall =
       (error as NodeJS.ErrnoException | null)?.code === 'ERR_HTTP2_INVALID_STREAM';
     if (isResetCall) requestErrors.add('grpc', 'a call that was reset', error);

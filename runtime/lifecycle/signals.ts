@@ -4,15 +4,17 @@ import { closeSync } from 'node:fs';
 import process from 'node:process';
 import { isatty } from 'node:tty';
 
-/** A signal within this time after the previous one is a duplicate. A person needs longer to decide on a second Ctrl+C. */
+/**
+ * A signal within this time after the previous one is a duplicate. A person needs longer to decide on a second Ctrl+C.
+ */
 const DUPLICATE_WINDOW_MS = 500;
 const LOGGER_TIMEOUT_MS = 1_000;
 /** The exit status that a shell reports after SIGTERM. */
 export const TERMINATED_STATUS = 143;
 
 /**
- * Calls `listener` for each of these signals, except for duplicates. Where `sh` is bash, as on macOS and Fedora, a program under
- * `npm run` receives each Ctrl+C twice: from the terminal, and from npm.
+ * Calls `listener` for each of these signals, except for duplicates. Where `sh` is bash, as on macOS and Fedora,
+ * a program under `npm run` receives each Ctrl+C twice: from the terminal, and from npm.
  */
 export function onSignals(
   names: readonly NodeJS.Signals[],
@@ -29,9 +31,9 @@ export function onSignals(
 }
 
 /**
- * Makes the end of the terminal (SIGHUP) act as SIGTERM if the program writes to that terminal, and ignores the signal
- * otherwise. `nohup` alone is not enough, because Node resets an ignored signal. The reason for the stop also goes to the
- * system's log.
+ * Makes the end of the terminal (SIGHUP) act as SIGTERM if the program writes to that terminal,
+ * and ignores the signal otherwise. `nohup` alone is not enough, because Node resets an ignored signal.
+ * The reason for the stop also goes to the system's log.
  */
 export function handleHangup(writesToTerminal: boolean): void {
   // At its exit, Node 20 restores the modes of its terminals, and aborts if one has ended.

@@ -25,7 +25,8 @@ export class SystemdNotifier {
   }
 
   /**
-   * Reports that the process serves, and starts the watchdog messages. These messages stop if the event loop is blocked.
+   * Reports that the process serves, and starts the watchdog messages. These messages stop if the
+   * event loop is blocked.
    */
   ready(status: string): void {
     this.#notify('READY=1', `STATUS=${status}`);

@@ -1,6 +1,6 @@
 /**
- * Loads the certificates of a node or a proxy at its start, and logs when they are reloaded. A process has one identity for
- * each role in which it uses TLS, such as server for clients or peer among nodes (../tls/profiles.ts).
+ * Loads the certificates of a node or a proxy at its start, and logs when they are reloaded. A process has one identity
+ * for each role in which it uses TLS, such as server for clients or peer among nodes (../tls/profiles.ts).
  */
 import { isLoopback, TlsIdentity, type Plaintext, type Profile } from '../tls/index.js';
 import type { Log } from '../telemetry/index.js';
@@ -43,8 +43,9 @@ export function loadIdentities<Role extends string>(
 }
 
 /**
- * Returns the identity for the port of health checks and metrics, or undefined for plain HTTP. The port uses TLS only if other
- * machines can reach it, and PLAINTEXT is `loopback`, which forbids unencrypted connections from other machines.
+ * Returns the identity for the port of health checks and metrics, or undefined for plain HTTP.
+ * The port uses TLS only if other machines can reach it, and PLAINTEXT is `loopback`, which forbids unencrypted
+ * connections from other machines.
  */
 export function chooseHttpIdentity(
   identity: TlsIdentity | null,

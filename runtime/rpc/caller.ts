@@ -1,7 +1,7 @@
 /**
- * Reads and writes the identity of a caller in the metadata of a gRPC call: its login token, its address, and the user in
- * its TLS certificate. Handlers use this identity to check permissions. Nodes and proxies use it to forward a call in the
- * name of a client.
+ * Reads and writes the identity of a caller in the metadata of a gRPC call: its login token,
+ * its address, and the user in its TLS certificate. Handlers use this identity to check permissions.
+ * Nodes and proxies use it to forward a call in the name of a client.
  */
 import { Metadata, type ServerUnaryCall } from '@grpc/grpc-js';
 import type { Caller } from '#core/envelope/frames.js';
@@ -69,8 +69,8 @@ export function callerOf(call: IncomingCall): KnownCaller {
 }
 
 /**
- * Returns the user in the client's certificate, or '' if it names none. Returns undefined if the caller has no TLS, or is
- * itself a node or proxy.
+ * Returns the user in the client's certificate, or '' if it names none. Returns undefined if the caller has no TLS,
+ * or is itself a node or proxy.
  */
 export function certificateUser(metadata: Metadata): string | undefined {
   return metadata.get(CERTIFICATE_USER_KEY)[0]?.toString();
@@ -86,11 +86,11 @@ export function metadataOf({ token, certificate, address }: Caller): Metadata {
 }
 
 /**
- * Removes the claims that a caller may not make from `metadata`, and adds the user from its verified certificate. `names`
- * are the names in that certificate, or undefined without TLS.
+ * Removes the claims that a caller may not make from `metadata`, and adds the user from its verified certificate.
+ * `names` are the names in that certificate, or undefined without TLS.
  *
- * With `acceptsForwarded`, services (nodes and proxies) may name the original client. Without TLS, the server cannot tell
- * services from clients. The server then accepts the claimed address, but never a claimed certificate.
+ * With `acceptsForwarded`, services (nodes and proxies) may name the original client. Without TLS, the server cannot
+ * tell services from clients. The server then accepts the claimed address, but never a claimed certificate.
  */
 export function sanitizeMetadata(
   metadata: Metadata,

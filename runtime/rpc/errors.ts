@@ -1,16 +1,19 @@
 /**
- * Converts Relevo's errors to gRPC statuses, for the handlers of nodes and proxies. The trailer `relevo-code` has our own
- * error code. The trailer `relevo-outcome` has the outcome, which tells a client whether a retry is safe.
+ * Converts Relevo's errors to gRPC statuses, for the handlers of nodes and proxies. The trailer `relevo-code` has our
+ * own error code. The trailer `relevo-outcome` has the outcome, which tells a client whether a retry is safe.
  *
- * Ordinary gRPC clients retry UNAVAILABLE. So here that status always means that the operation was *not done*. An unknown
- * outcome is DEADLINE_EXCEEDED if the time ran out, and UNKNOWN otherwise. The methods of etcd differ in this, because
- * etcd's clients expect etcd's statuses (see services/proxy/process/api).
+ * Ordinary gRPC clients retry UNAVAILABLE. So here that status always means that the operation was *not done*.
+ * An unknown outcome is DEADLINE_EXCEEDED if the time ran out, and UNKNOWN otherwise.
+ * The methods of etcd differ in this, because etcd's clients expect etcd's statuses (see services/proxy/process/api).
  */
 import { Metadata, status } from '@grpc/grpc-js';
 import { errorRule } from '#core/api/errors.js';
 import { Outcome } from '#core/envelope/frames.js';
 
-/** After `not-done` a retry may succeed, and after `refused` it cannot. After `unknown` the operation may have taken effect. */
+/**
+ * After `not-done` a retry may succeed, and after `refused` it cannot. After `unknown` the operation
+ * may have taken effect.
+ */
 export type OutcomeName = 'ok' | 'not-done' | 'refused' | 'unknown';
 
 export const OUTCOME_TRAILER = 'relevo-outcome';
@@ -38,7 +41,10 @@ const STATUSES = new Map<number, status>(
   Object.values(status).flatMap((value) => (typeof value === 'string' ? [] : [[value, value]])),
 );
 
-/** Returns the gRPC status for one of our error codes. If this release does not know the code, the outcome alone decides. */
+/**
+ * Returns the gRPC status for one of our error codes. If this release does not know the code,
+ * the outcome alone decides.
+ */
 export function statusOf(code: string, outcome: OutcomeName): status {
   const rule = errorRule(code);
   const statusOfCode = rule && grpcStatus(rule.status);

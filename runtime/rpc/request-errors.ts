@@ -1,6 +1,6 @@
 /**
- * Counts and logs unexpected errors that ended one request. Each is a bug, but the process continues. Errors of a state machine
- * are not handled here: `EventLoop` stops the process for those.
+ * Counts and logs unexpected errors that ended one request. Each is a bug, but the process continues.
+ * Errors of a state machine are not handled here: `EventLoop` stops the process for those.
  */
 import type { EventEmitter } from 'node:events';
 

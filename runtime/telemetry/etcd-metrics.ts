@@ -1,6 +1,6 @@
 /**
- * Registers the metrics with etcd's names that both nodes and proxies have, so that dashboards and alerts written for etcd work
- * with Relevo.
+ * Registers the metrics with etcd's names that both nodes and proxies have, so that dashboards and alerts written for
+ * etcd work with Relevo.
  */
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '#core/api/version.js';
 import type { Metrics, MetricValue } from './metrics.js';
@@ -28,9 +28,9 @@ export interface ServerReadings {
 export const memberLabel = (id: number | bigint): string => id.toString(16);
 
 /**
- * Registers the metrics. A proxy passes `senderLabels`, which are added to the counter of send failures. etcd's alert for
- * members that are down ignores failures without such an extra label, and counts unreachable scrape targets instead. That would
- * not work for a Prometheus job that scrapes only proxies.
+ * Registers the metrics. A proxy passes `senderLabels`, which are added to the counter of send failures.
+ * etcd's alert for members that are down ignores failures without such an extra label, and counts unreachable scrape
+ * targets instead. That would not work for a Prometheus job that scrapes only proxies.
  */
 export function addEtcdServerMetrics(
   metrics: Metrics,

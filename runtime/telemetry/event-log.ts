@@ -1,4 +1,6 @@
-/** Writes an event of the cluster (core/events) to the log, with the sentence that the dashboard and the lessons show. */
+/**
+ * Writes an event of the cluster (core/events) to the log, with the sentence that the dashboard and the lessons show.
+ */
 import { ENGLISH } from '#core/events/english.js';
 import {
   named,
@@ -52,7 +54,10 @@ export function logEvent(log: Log, { kind, phrase, text }: ClusterEvent, names: 
 
 type Field = readonly [name: string, value: string | number];
 
-/** Nodes appear by name. A nested phrase `Reason` gives the field `reason` with its code, and fields such as `reasonTerm`. */
+/**
+ * Nodes appear by name. A nested phrase `Reason` gives the field `reason` with its code, and fields
+ * such as `reasonTerm`.
+ */
 function toFields({ code, parameters }: Phrase, names: Names): Field[] {
   return parameters.flatMap(({ name, value, phrase }): Field[] => {
     if (phrase !== undefined) {

@@ -1,4 +1,7 @@
-/** Adds gRPC's standard health service (grpc.health.v1) to a node or a proxy. Load balancers and Kubernetes probes call it. */
+/**
+ * Adds gRPC's standard health service (grpc.health.v1) to a node or a proxy.
+ * Load balancers and Kubernetes probes call it.
+ */
 import type { Server } from '@grpc/grpc-js';
 import { HealthImplementation } from 'grpc-health-check';
 

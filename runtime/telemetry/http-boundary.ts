@@ -1,7 +1,7 @@
 /**
- * Protects a process from faulty or abusive HTTP/1.1 requests, at the metrics port and at the JSON gateway. An error in a handler
- * or in one of its listeners ends only that request. Pipelined requests, which wait behind earlier ones on their connection,
- * are limited in number and in memory.
+ * Protects a process from faulty or abusive HTTP/1.1 requests, at the metrics port and at the JSON gateway.
+ * An error in a handler or in one of its listeners ends only that request. Pipelined requests, which wait behind
+ * earlier ones on their connection, are limited in number and in memory.
  */
 import type { IncomingMessage, RequestListener, ServerOptions, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -20,8 +20,8 @@ const CHUNK_OVERHEAD_BYTES = 256;
 const HEADER_TEXT_OVERHEAD_BYTES = 48;
 
 /**
- * The options of every HTTP/1.1 server. As in etcd, no timer closes an idle or slow connection. `ConnectionLimit` closes
- * a connection when the port is full.
+ * The options of every HTTP/1.1 server. As in etcd, no timer closes an idle or slow connection.
+ * `ConnectionLimit` closes a connection when the port is full.
  */
 export const HTTP_OPTIONS: ServerOptions = {
   headersTimeout: 0,
@@ -31,8 +31,8 @@ export const HTTP_OPTIONS: ServerOptions = {
 };
 
 /**
- * Wraps `handle`, which may return a promise, in these protections. `logLabel` names the port in the log. A connection with more
- * than `pipelinedMax` waiting requests is closed.
+ * Wraps `handle`, which may return a promise, in these protections. `logLabel` names the port in the log.
+ * A connection with more than `pipelinedMax` waiting requests is closed.
  */
 export function guardedHttp(
   logLabel: string,
@@ -64,8 +64,8 @@ export function guardedHttp(
       runHandler();
       return;
     }
-    // This request is pipelined, and its handler starts only when its response gets the socket. Node never emits `close`
-    // for a response that still waits, so a handler that started now might never release its resources.
+    // This request is pipelined, and its handler starts only when its response gets the socket. Node never emits
+    // `close` for a response that still waits, so a handler that started now might never release its resources.
     const { socket } = request;
     const count = (waitingCounts.get(socket) ?? 0) + 1;
     waitingCounts.set(socket, count);
@@ -95,7 +95,10 @@ export function countHttpCall(
   return () => reservation.release();
 }
 
-/** Counts the memory of a waiting request, whose body Node continues to buffer. Returns a function that releases the count. */
+/**
+ * Counts the memory of a waiting request, whose body Node continues to buffer.
+ * Returns a function that releases the count.
+ */
 function trackWaitingMemory(request: IncomingMessage, memory: ClientMemory): () => void {
   const { socket } = request;
   const reservation = reserveFor(memory, peerOf(socket), 'waiting', () => socket.destroy());
@@ -103,7 +106,8 @@ function trackWaitingMemory(request: IncomingMessage, memory: ClientMemory): () 
     if (!socket.destroyed) reservation.resize(reservation.bytes + bytes);
   };
   const release = (): void => reservation.release();
-  // Node passes each body chunk to `push`, and null at the end. The wrapper counts the body without consuming the chunks.
+  // Node passes each body chunk to `push`, and null at the end. The wrapper counts the body without
+  // consuming the chunks.
   const push = request.push.bind(request);
   request.push = (chunk: Buffer | null): boolean => {
     add(chunk === null ? estimateBytes(request.rawTrailers) : CHUNK_OVERHEAD_BYTES + chunk.length);
@@ -118,7 +122,10 @@ function estimateBytes(texts: readonly string[]): number {
   return texts.reduce((bytes, { length }) => bytes + HEADER_TEXT_OVERHEAD_BYTES + length, 0);
 }
 
-/** Returns an error handler that logs the error and ends the response. Use it for a promise that the handler does not return. */
+/**
+ * Returns an error handler that logs the error and ends the response. Use it for a promise that the
+ * handler does not return.
+ */
 export function failResponse(response: ServerResponse, logLabel: string): (error: unknown) => void {
   return (error) => {
     requestErrors.add('http', logLabel, error);

@@ -1,7 +1,7 @@
 /**
- * Serves the HTTP port of a node or a proxy: /livez (also as /healthz), /readyz and /metrics. With TLS, health checks need no
- * client certificate, because load balancers have none. All other paths need a client certificate if the port for clients
- * requires certificates.
+ * Serves the HTTP port of a node or a proxy: /livez (also as /healthz), /readyz and /metrics.
+ * With TLS, health checks need no client certificate, because load balancers have none.
+ * All other paths need a client certificate if the port for clients requires certificates.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -117,7 +117,9 @@ function route(
 
 const HEALTH_PATHS: ReadonlySet<string> = new Set(['/livez', '/healthz', '/readyz']);
 
-/** `admit` verifies the certificate. It returns an object for an accepted caller, and an error text for a refused one. */
+/**
+ * `admit` verifies the certificate. It returns an object for an accepted caller, and an error text for a refused one.
+ */
 function isRefused(socket: Socket, { secure }: HttpPortOptions): boolean {
   return socket instanceof TLSSocket && typeof secure?.admit(socket) !== 'object';
 }

@@ -1,6 +1,6 @@
 /**
- * Converts the fields of a log line to plain JSON data for logger.ts. Any value is accepted, also a cyclic or a huge one, so
- * that logging does not fail or flood the log.
+ * Converts the fields of a log line to plain JSON data for logger.ts. Any value is accepted, also a cyclic or a huge
+ * one, so that logging does not fail or flood the log.
  */
 
 const DEPTH_MAX = 6;

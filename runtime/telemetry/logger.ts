@@ -1,8 +1,8 @@
 /**
  * The log of a node or a proxy, written with winston: JSON lines for machines, or coloured sentences on a terminal.
  *
- * The length of a line, the rate of each event, and the output that nobody has read are all limited. The log says how many
- * lines it has left out.
+ * The length of a line, the rate of each event, and the output that nobody has read are all limited.
+ * The log says how many lines it has left out.
  */
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';

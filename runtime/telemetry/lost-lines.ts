@@ -1,6 +1,6 @@
 /**
- * Counts the lines that a log had to drop. The loss appears in a metric at once, and in the log of the process a little later,
- * so that a flood of lost lines does not become a flood of reports.
+ * Counts the lines that a log had to drop. The loss appears in a metric at once, and in the log of the process a little
+ * later, so that a flood of lost lines does not become a flood of reports.
  */
 
 const REPORT_AFTER_MS = 10_000;

@@ -1,6 +1,6 @@
 /**
- * The Prometheus metrics of a node or a proxy, on top of prom-client. Each metric is registered with a function that reads its
- * value. So hot paths and pure code only count in plain fields, which are read when /metrics is requested.
+ * The Prometheus metrics of a node or a proxy, on top of prom-client. Each metric is registered with a function that
+ * reads its value. So hot paths and pure code only count in plain fields, which are read when /metrics is requested.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
@@ -44,7 +44,8 @@ const EVENT_LOOP_SAMPLE_MS = 1_000;
 const COMMIT = process.env.RELEVO_COMMIT ?? '';
 
 /**
- * The pause after gathering the metrics is this multiple of the time that the gathering took, but at most `PAUSE_MS_MAX`.
+ * The pause after gathering the metrics is this multiple of the time that the gathering took,
+ * but at most `PAUSE_MS_MAX`.
  */
 const PAUSE_FACTOR = 4;
 const PAUSE_MS_MAX = 500;
@@ -111,7 +112,8 @@ export class Metrics {
       collect() {
         // A counter has no `set`, so reset the metric and add the current total.
         metric.reset();
-        // `reset` leaves a sample of 0 in a metric without labels. Remove that sample, so that an empty list omits the metric.
+        // `reset` leaves a sample of 0 in a metric without labels. Remove that sample, so that an empty
+        // list omits the metric.
         if (labelNames.length === 0) metric.remove({});
         const reading = read();
         if (typeof reading === 'number') metric.inc(reading);
@@ -120,7 +122,10 @@ export class Metrics {
     });
   }
 
-  /** Registers a histogram whose buckets the caller fills. `bounds` are their upper bounds, and `read` returns the totals. */
+  /**
+   * Registers a histogram whose buckets the caller fills. `bounds` are their upper bounds,
+   * and `read` returns the totals.
+   */
   bucketed(
     name: string,
     help: string,
@@ -129,7 +134,8 @@ export class Metrics {
     read: () => readonly BucketReading[],
   ): void {
     const registers = [this.#chooseRegistry(name)];
-    // prom-client's histogram accepts only single observations. So a gauge returns the buckets from its public method `get`.
+    // prom-client's histogram accepts only single observations. So a gauge returns the buckets from its
+    // public method `get`.
     Object.assign(new Gauge({ name, help, labelNames, registers }), {
       get() {
         const values = read().flatMap((reading) => toSamples(name, bounds, reading));
@@ -139,8 +145,8 @@ export class Metrics {
   }
 
   /**
-   * Returns the current metrics in Prometheus' text format. Gathering them takes milliseconds, and any client may request
-   * them. So a pause follows each run, and all calls during the pause share the next result.
+   * Returns the current metrics in Prometheus' text format. Gathering them takes milliseconds, and any client may
+   * request them. So a pause follows each run, and all calls during the pause share the next result.
    */
   text(): Promise<string> {
     this.#gathering ??= this.#gather().finally(() => {

@@ -1,4 +1,7 @@
-/** Adds gRPC server reflection to a node or a proxy if REFLECTION is set. Tools such as grpcurl then need no .proto files. */
+/**
+ * Adds gRPC server reflection to a node or a proxy if REFLECTION is set. Tools such as grpcurl then
+ * need no .proto files.
+ */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Server } from '@grpc/grpc-js';
@@ -31,8 +34,9 @@ export function addReflection(
 }
 
 /**
- * proto-loader describes each package as one file, but leaves out its imports (https://github.com/grpc/grpc-node/issues/2595).
- * Without the imports, clients cannot resolve a type of another package.
+ * proto-loader describes each package as one file, but leaves out its
+ * imports (https://github.com/grpc/grpc-node/issues/2595). Without the imports, clients cannot resolve a
+ * type of another package.
  */
 function withImports(encodedFiles: readonly Buffer[]): Buffer[] {
   const { FileDescriptorProto } = descriptor;
@@ -65,8 +69,8 @@ function fieldTypes({ field = [], nestedType = [] }: IDescriptorProto): string[]
 }
 
 /**
- * Returns the path of proto/, or throws. The directory is two levels up in the source and in a release, and three levels
- * up in dist/.
+ * Returns the path of proto/, or throws. The directory is two levels up in the source and in a release,
+ * and three levels up in dist/.
  */
 export function protoDirectory(): string {
   const candidates = ['../../proto', '../../../proto'].map((path) =>

@@ -1,4 +1,7 @@
-/** Reads text that a user has written. Editors on Windows may add a byte order mark, and `>` in Windows PowerShell writes UTF-16. */
+/**
+ * Reads text that a user has written. Editors on Windows may add a byte order mark, and `>` in Windows
+ * PowerShell writes UTF-16.
+ */
 import { readFileSync } from 'node:fs';
 
 /** Returns the text as UTF-8 without a byte order mark. Bytes that begin with no such mark stay as they are. */

@@ -23,7 +23,9 @@ export function nearest(word: string, known: readonly string[]): string | null {
   return best;
 }
 
-/** The Levenshtein distance, except that one swap of neighbouring letters (PROT for PORT) counts as one typo, not two. */
+/**
+ * The Levenshtein distance, except that one swap of neighbouring letters (PROT for PORT) counts as one typo, not two.
+ */
 function countTypos(word: string, name: string): number {
   let typos = leven(word, name);
   for (let at = 1; at < word.length; at += 1) {

@@ -16,8 +16,8 @@ const SEQUENCE = 0x30;
 const SUBJECT_LENGTH_MAX = 120;
 
 /**
- * Returns whether the certificate may be used in this role. A certificate without extended key usages may be used in all
- * roles.
+ * Returns whether the certificate may be used in this role. A certificate without extended key usages may
+ * be used in all roles.
  */
 export function allowsUsage(certificate: X509Certificate, usage: Usage): boolean {
   const usages = certificate.keyUsage as readonly string[] | undefined;
@@ -92,8 +92,9 @@ export function findOverlap(
 }
 
 /**
- * The peer CA could have issued the client CA through an intermediate that the files lack. Returns true if that is impossible:
- * the client CA's chain reaches a root, or an issuer of the peer CA. The caller has already ruled out a known link.
+ * The peer CA could have issued the client CA through an intermediate that the files lack.
+ * Returns true if that is impossible: the client CA's chain reaches a root, or an issuer of the peer CA.
+ * The caller has already ruled out a known link.
  */
 function isProvablySeparate(
   clientCa: X509Certificate,

@@ -1,6 +1,7 @@
 /**
- * Reads and validates the certificates and the key of a process, for `TlsIdentity` and `relevo doctor`. OpenSSL would report
- * most mistakes only during a handshake, as a short code. These checks find them earlier, and name the file and the remedy.
+ * Reads and validates the certificates and the key of a process, for `TlsIdentity` and `relevo doctor`.
+ * OpenSSL would report most mistakes only during a handshake, as a short code. These checks find them earlier,
+ * and name the file and the remedy.
  */
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -17,10 +18,13 @@ import { parseRevokedSerials } from './revocation.js';
 import type { Trust } from './trust.js';
 
 export interface IdentityFiles {
-  /** The file of the trusted CAs. With null, a client trusts the CAs of Node.js, and a server requests no certificate. */
+  /**
+   * The file of the trusted CAs. With null, a client trusts the CAs of Node.js, and a server requests no certificate.
+   */
   readonly authority: string | null;
   /**
-   * The certificate of this process, followed by its intermediates. The path is null for a client without a certificate.
+   * The certificate of this process, followed by its intermediates. The path is null for a client
+   * without a certificate.
    */
   readonly certificate: string | null;
   /** The private key, or null if it is in the file of the certificate. */
@@ -31,7 +35,10 @@ export interface IdentityFiles {
   readonly separateAuthority?: string | null;
 }
 
-/** The files and the rules for one role of a process, such as the server for clients. profiles.ts builds it from the settings. */
+/**
+ * The files and the rules for one role of a process, such as the server for clients.
+ * profiles.ts builds it from the settings.
+ */
 export interface Profile {
   readonly files: IdentityFiles;
   readonly trust: Trust;
@@ -67,7 +74,9 @@ const REMEDY = 'check the path, or create the files with `relevo certs`';
 const CERTIFICATE_PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 const PRIVATE_KEY_PEM = /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[^]*?-----END \1-----/;
 
-/** Reads the files of a profile. Throws TlsProblem if a file is missing, invalid or unsafe. `now` is in ms since 1970. */
+/**
+ * Reads the files of a profile. Throws TlsProblem if a file is missing, invalid or unsafe. `now` is in ms since 1970.
+ */
 export function readMaterial(profile: Profile, now = Date.now()): Material {
   const { files, protocol } = profile;
   const problems: string[] = [];

@@ -1,6 +1,6 @@
 /**
- * Performs the server side of the TLS handshake for the gRPC ports. It takes a raw socket, verifies the caller's certificate,
- * and hands back the decrypted socket. A refused caller stays connected long enough to receive the reason.
+ * Performs the server side of the TLS handshake for the gRPC ports. It takes a raw socket, verifies the caller's
+ * certificate, and hands back the decrypted socket. A refused caller stays connected long enough to receive the reason.
  */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -53,7 +53,8 @@ export class TlsGate {
   readonly #handshakes = new Map<string, GateEvents>();
 
   /**
-   * Callers that request CLUSTER_SERVER_NAME get `clusterIdentity`, unless it is null. All other callers get `identity`.
+   * Callers that request CLUSTER_SERVER_NAME get `clusterIdentity`, unless it is null.
+   * All other callers get `identity`.
    */
   constructor(identity: TlsIdentity, clusterIdentity: TlsIdentity | null, options: TlsGateOptions) {
     this.#server = this.#createServer(identity, options);
@@ -61,7 +62,10 @@ export class TlsGate {
       clusterIdentity === null ? this.#server : this.#createServer(clusterIdentity, options);
   }
 
-  /** Takes over the socket, and starts the handshake. `hello` is the start of the ClientHello, which the socket delivers again. */
+  /**
+   * Takes over the socket, and starts the handshake. `hello` is the start of the ClientHello,
+   * which the socket delivers again.
+   */
   enter(socket: Socket, hello: Buffer, events: GateEvents): void {
     const key = connectionKey(socket);
     this.#handshakes.set(key, events);
@@ -70,7 +74,8 @@ export class TlsGate {
       this.#handshakes.delete(key);
       events.failed('the client disconnected during the TLS handshake');
     });
-    // A byte search replaces parsing the SNI. A false match gives no access, because each server verifies the certificate.
+    // A byte search replaces parsing the SNI. A false match gives no access, because each server
+    // verifies the certificate.
     const server = hello.includes(CLUSTER_SERVER_NAME) ? this.#clusterServer : this.#server;
     server.emit('connection', socket);
   }

@@ -1,7 +1,8 @@
 /**
- * Holds the current certificates of a process for one role (such as the server for clients), and verifies callers against them.
- * The files are reloaded when they change, so certificates can be renewed without a restart. A connection is closed
- * if the new files revoke the certificate of its other side, or no longer have the authority of that certificate.
+ * Holds the current certificates of a process for one role (such as the server for clients), and verifies callers
+ * against them. The files are reloaded when they change, so certificates can be renewed without a restart.
+ * A connection is closed if the new files revoke the certificate of its other side, or no longer have the authority
+ * of that certificate.
  */
 import { X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
@@ -42,8 +43,8 @@ export class TlsIdentity {
   readonly #verdicts = new WeakMap<TLSSocket, CertificateNames | string>();
   readonly #openSockets = new Set<TLSSocket>();
   /**
-   * True after a reload has removed a certificate authority. The chain must then be verified again, because OpenSSL uses
-   * the authorities that were trusted when the handshake began.
+   * True after a reload has removed a certificate authority. The chain must then be verified again,
+   * because OpenSSL uses the authorities that were trusted when the handshake began.
    */
   #hasDroppedAuthority = false;
   #fingerprint: string;
@@ -79,7 +80,10 @@ export class TlsIdentity {
     return { ...this.#material.options, requestCert, rejectUnauthorized: false };
   }
 
-  /** Identifies the caller after a handshake with `serverOptions`. Returns the reason as a text if the caller is refused. */
+  /**
+   * Identifies the caller after a handshake with `serverOptions`. Returns the reason as a text if
+   * the caller is refused.
+   */
   admit(socket: TLSSocket): CertificateNames | string {
     const verdict = this.#verdicts.get(socket) ?? this.#verifyCaller(socket);
     this.#verdicts.set(socket, verdict);
@@ -94,7 +98,10 @@ export class TlsIdentity {
     socket.once('close', () => this.#openSockets.delete(socket));
   }
 
-  /** Returns an error message if a certificate that OpenSSL has verified, or one of its intermediates, is revoked or has lost its authority. */
+  /**
+   * Returns an error message if a certificate that OpenSSL has verified, or one of its intermediates,
+   * is revoked or has lost its authority.
+   */
   checkRevocation(certificate: PeerCertificate): string | null {
     const { revoked, authorities } = this.#material;
     if (!this.#hasRevocations) return null;
@@ -189,7 +196,8 @@ export class TlsIdentity {
 
 /** Returns null if the socket is closed, or the other side has no certificate. */
 function readPeerCertificate(socket: TLSSocket, withChain: boolean): PeerCertificate | null {
-  // `getPeerX509Certificate` must not be used: on Node 20 it never frees the further certificates that the caller has sent.
+  // `getPeerX509Certificate` must not be used: on Node 20 it never frees the further certificates that
+  // the caller has sent.
   const certificate = socket.getPeerCertificate(withChain) as PeerCertificate | null;
   return certificate !== null && Object.hasOwn(certificate, 'raw') ? certificate : null;
 }
@@ -197,7 +205,8 @@ function readPeerCertificate(socket: TLSSocket, withChain: boolean): PeerCertifi
 /** Returns the issuers of a certificate, the nearest first. */
 function listIssuers(certificate: PeerCertificate): X509Certificate[] {
   const chain = new Set([certificate]);
-  // The loop also visits the issuers that it adds. It ends at the root, which is its own issuer and so is already in the set.
+  // The loop also visits the issuers that it adds. It ends at the root, which is its own issuer and so
+  // is already in the set.
   for (const current of chain) {
     const { issuerCertificate } = current as Partial<DetailedPeerCertificate>;
     if (issuerCertificate !== undefined) chain.add(issuerCertificate);

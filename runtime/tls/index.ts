@@ -1,4 +1,6 @@
-/** The public interface for using certificates: loading them, and deciding who may connect. `trust.ts` has the rules. */
+/**
+ * The public interface for using certificates: loading them, and deciding who may connect. `trust.ts` has the rules.
+ */
 export { checkIdentities, warnDaily } from './expiry.js';
 export { readFileValidity, readMaterial, TlsProblem, type Profile } from './files.js';
 export { callerNames, CLUSTER_SERVER_NAME, shareCaller, TlsGate } from './gate.js';

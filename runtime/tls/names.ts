@@ -1,6 +1,7 @@
 /**
- * Reads the names in a certificate, by which trust.ts identifies its owner. `relevo certs` gives nodes (`relevo:node:ID`) and
- * proxies (`relevo:proxy`) a service URI as a subject alternative name. Other certificates have a common name and host names.
+ * Reads the names in a certificate, by which trust.ts identifies its owner. `relevo certs` gives
+ * nodes (`relevo:node:ID`) and proxies (`relevo:proxy`) a service URI as a subject alternative name.
+ * Other certificates have a common name and host names.
  */
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -45,8 +46,8 @@ export function readCommonName(certificate: X509Certificate): string {
 }
 
 /**
- * Returns whether a host name or an IP address is among the subject alternative names. As in etcd, the common name does not
- * count. If `wildcards` is false, `*.example.org` matches only the same text.
+ * Returns whether a host name or an IP address is among the subject alternative names.
+ * As in etcd, the common name does not count. If `wildcards` is false, `*.example.org` matches only the same text.
  */
 export function hasHost(certificate: X509Certificate, host: string, wildcards: boolean): boolean {
   // Certificates do not have the zone of an IPv6 address, such as `%eth0`.

@@ -1,12 +1,12 @@
 /**
- * Enforces the setting PLAINTEXT. By default, unencrypted connections must stay on one machine, so that no user exposes the
- * data to a network by accident. The loaders in ../config check this at the start.
+ * Enforces the setting PLAINTEXT. By default, unencrypted connections must stay on one machine, so that no user exposes
+ * the data to a network by accident. The loaders in ../config check this at the start.
  */
 import { isIP } from 'node:net';
 
 /**
- * Says where connections without TLS are allowed. `loopback` allows such connections within this host. `http` also allows
- * health checks and metrics, which contain no stored data, on any address. `all` allows every connection.
+ * Says where connections without TLS are allowed. `loopback` allows such connections within this host. `http` also
+ * allows health checks and metrics, which contain no stored data, on any address. `all` allows every connection.
  */
 export const PLAINTEXT = ['loopback', 'http', 'all'] as const;
 export type Plaintext = (typeof PLAINTEXT)[number];
@@ -17,8 +17,8 @@ export function isLoopback(host: string): boolean {
 }
 
 /**
- * Returns an error message if `plaintext` forbids an unencrypted connection with one of `hosts`, and otherwise null. The
- * message suggests `certificateSetting`, such as CERT_FILE.
+ * Returns an error message if `plaintext` forbids an unencrypted connection with one of `hosts`, and otherwise null.
+ * The message suggests `certificateSetting`, such as CERT_FILE.
  */
 export function checkPlaintextHosts(
   hosts: readonly string[],

@@ -1,7 +1,7 @@
 /**
- * Turns the TLS settings of a process into profiles. A profile has the files and the trust rule for one role, such as the
- * server for clients or the caller of other nodes. `TlsIdentity` loads the files of a profile. `trust.ts` explains the
- * rules.
+ * Turns the TLS settings of a process into profiles. A profile has the files and the trust rule for one role,
+ * such as the server for clients or the caller of other nodes. `TlsIdentity` loads the files of a profile.
+ * `trust.ts` explains the rules.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +23,9 @@ export type Role = 'peer' | 'server' | 'client';
 
 type Names = readonly string[] | null;
 
-/** The values of the settings in ../config/settings/tls.ts. Paths are absolute, and a setting that is not given is null. */
+/**
+ * The values of the settings in ../config/settings/tls.ts. Paths are absolute, and a setting that is not given is null.
+ */
 export interface TlsSettings extends Protocol {
   readonly tlsDirectory: string | null;
   readonly certFile: string | null;
@@ -72,7 +74,10 @@ export function hasClusterTls(
   return settings.tlsDirectory !== null || settings.peerCertFile !== null;
 }
 
-/** Returns the paths in a directory of `relevo certs`, or in a Kubernetes secret, which has one certificate for all roles. */
+/**
+ * Returns the paths in a directory of `relevo certs`, or in a Kubernetes secret, which has one
+ * certificate for all roles.
+ */
 export function identityFiles(directory: string, role: Role): IdentityFiles {
   const isKubernetesSecret =
     !hasCertificate(directory, role) && existsSync(join(directory, 'tls.crt'));
@@ -101,7 +106,9 @@ export function proxyProfiles(settings: TlsSettings, hasNodes: boolean): ProxyPr
   return { server, client: { files, trust, protocol: pickProtocol(settings), dials: true } };
 }
 
-/** Builds the profiles of a node. Throws TlsProblem if the settings cannot distinguish nodes and proxies from clients. */
+/**
+ * Builds the profiles of a node. Throws TlsProblem if the settings cannot distinguish nodes and proxies from clients.
+ */
 export function nodeProfiles(settings: TlsSettings): NodeProfiles {
   if (!hasClusterTls(settings)) {
     return { server: null, client: null, cluster: null, peer: null, peerClient: null };
@@ -178,9 +185,9 @@ function proxyClientFiles(settings: TlsSettings): IdentityFiles {
 }
 
 /**
- * Chooses how nodes and proxies are recognised: by listed names, by the service URIs that `relevo certs` writes (such as
- * `relevo:node:1`), or by their CA. URIs count only if our own certificate has a service URI, because another CA might
- * give such a URI to a client.
+ * Chooses how nodes and proxies are recognised: by listed names, by the service URIs that `relevo certs`
+ * writes (such as `relevo:node:1`), or by their CA. URIs count only if our own certificate has a service URI,
+ * because another CA might give such a URI to a client.
  */
 function clusterTrust(settings: TlsSettings, own: IdentityFiles): ClusterTrust {
   const nodes = nameList(settings.peerCommonNames, settings.peerHostnames);

@@ -1,6 +1,6 @@
 /**
- * Turns TLS_MIN_VERSION and CIPHER_SUITES into options for Node's TLS. The settings have the names and the defaults of etcd,
- * which are those of Go, so an operator can copy their values.
+ * Turns TLS_MIN_VERSION and CIPHER_SUITES into options for Node's TLS. The settings have the names and the defaults of
+ * etcd, which are those of Go, so an operator can copy their values.
  */
 import { constants } from 'node:crypto';
 import { getCiphers, type SecureContextOptions } from 'node:tls';
@@ -23,12 +23,14 @@ const TLS_1_3_SUITES = [
 ];
 /** Go's default: only suites with forward secrecy. */
 const DEFAULT_SUITES = ['ECDHE+AESGCM', 'ECDHE+CHACHA20', 'ECDHE+AES+SHA1'];
-/** Go still accepts these suites, but OpenSSL has removed them. They are ignored, so that a list for etcd stays valid. */
+/**
+ * Go still accepts these suites, but OpenSSL has removed them. They are ignored, so that a list for etcd stays valid.
+ */
 const REMOVED_SUITES = /^TLS_\w+_WITH_(RC4_128|3DES_EDE_CBC)_SHA$/;
 
 /**
- * Translates IANA's names to OpenSSL's: TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256 becomes ECDHE-RSA-AES128-GCM-SHA256. Returns null
- * if a name is unknown.
+ * Translates IANA's names to OpenSSL's: TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256 becomes ECDHE-RSA-AES128-GCM-SHA256.
+ * Returns null if a name is unknown.
  */
 export function translateCipherSuites(names: readonly string[]): string[] | null {
   const suites = names
@@ -48,8 +50,8 @@ export function protocolOptions({ tlsMinVersion, cipherSuites }: Protocol): Secu
   return {
     minVersion: tlsMinVersion === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2',
     ciphers: [...TLS_1_3_SUITES, ...(cipherSuites ?? DEFAULT_SUITES)].join(':'),
-    // Each connection has one full handshake. A resumed session would skip the check of the chain, and Node reports such
-    // a session as authorized even without a certificate.
+    // Each connection has one full handshake. A resumed session would skip the check of the chain,
+    // and Node reports such a session as authorized even without a certificate.
     secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
   };
 }

@@ -1,10 +1,10 @@
 /**
- * Reads the serial numbers in a certificate revocation list (RFC 5280, 5.1) for files.ts. As in etcd, neither the signature nor
- * the dates of the list are checked, because the operator has chosen the file.
+ * Reads the serial numbers in a certificate revocation list (RFC 5280, 5.1) for files.ts.
+ * As in etcd, neither the signature nor the dates of the list are checked, because the operator has chosen the file.
  *
- * This file does not use `X509Crl` of @peculiar/x509. That parser refuses more than 10,000 ASN.1 elements, which is about
- * 1,250 entries with a reason code. That parser also takes about 0.1 ms for each entry, so reloading a list could delay
- * heartbeats.
+ * This file does not use `X509Crl` of @peculiar/x509. That parser refuses more than 10,000 ASN.1 elements,
+ * which is about 1,250 entries with a reason code. That parser also takes about 0.1 ms for each entry,
+ * so reloading a list could delay heartbeats.
  */
 
 /** A DER element (ITU-T X.690). It is encoded as a tag, a length and the content. */
@@ -21,7 +21,10 @@ const TIME_TAGS: ReadonlySet<number> = new Set([0x17, 0x18]);
 const LONG_FORM = 0x80;
 const PEM = /-----BEGIN X509 CRL-----([^-]+)-----END X509 CRL-----/g;
 
-/** Returns the normalized serial numbers of one list in DER, or of several in PEM. Throws if the file is not such a list. */
+/**
+ * Returns the normalized serial numbers of one list in DER, or of several in PEM.
+ * Throws if the file is not such a list.
+ */
 export function parseRevokedSerials(fileBytes: Buffer): Set<string> {
   const blocks = [...fileBytes.toString('latin1').matchAll(PEM)];
   const lists = blocks.map(([, text = '']) => Buffer.from(text, 'base64'));

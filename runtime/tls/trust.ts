@@ -1,11 +1,11 @@
 /**
- * Decides whether the other side of a connection is a client, a proxy or a node, after OpenSSL has verified its certificate
- * chain. Proxies and nodes may act for any user, so a client must never pass as a proxy or a node.
+ * Decides whether the other side of a connection is a client, a proxy or a node, after OpenSSL has verified its
+ * certificate chain. Proxies and nodes may act for any user, so a client must never pass as a proxy or a node.
  *
- * So there are two kinds of handshakes, each with its own authorities. A client's handshake has etcd's rules, and never
- * makes the caller a proxy or a node. The cluster's handshake accepts only nodes and proxies. It uses the first of these
- * rules that applies: listed names, the URIs of `relevo certs`, or an authority that is separate from that of the clients
- * (`chains.ts`). If none applies, a node does not start. A caller checks a node by the same rule.
+ * So there are two kinds of handshakes, each with its own authorities. A client's handshake has etcd's rules,
+ * and never makes the caller a proxy or a node. The cluster's handshake accepts only nodes and proxies. It uses the
+ * first of these rules that applies: listed names, the URIs of `relevo certs`, or an authority that is separate from
+ * that of the clients (`chains.ts`). If none applies, a node does not start. A caller checks a node by the same rule.
  */
 import type { X509Certificate } from 'node:crypto';
 import { formatSubject } from './chains.js';
@@ -30,7 +30,9 @@ export interface ClientTrust {
 
 /** The rules for connections within the cluster. They accept only nodes and proxies. */
 export type ClusterTrust =
-  /** Accepts certificates with a service URI, such as `relevo:node:1`, which `relevo certs` gives to nodes and proxies. */
+  /**
+   * Accepts certificates with a service URI, such as `relevo:node:1`, which `relevo certs` gives to nodes and proxies.
+   */
   | { readonly kind: 'uris' }
   /** Accepts certificates with a listed name. */
   | { readonly kind: 'names'; readonly nodes: NameList; readonly proxies: NameList }
@@ -94,7 +96,10 @@ function verifyClient(
   return { ...ANONYMOUS_CLIENT, name: commonNameIsUser ? readCommonName(certificate) : '' };
 }
 
-/** Names must match exactly. Otherwise a client's certificate for `*.example.org` would pass as the node `ada.example.org`. */
+/**
+ * Names must match exactly. Otherwise a client's certificate for `*.example.org` would pass as
+ * the node `ada.example.org`.
+ */
 function isListed({ commonNames, hostnames }: NameList, certificate: X509Certificate): boolean {
   return (
     commonNames.includes(readCommonName(certificate)) ||

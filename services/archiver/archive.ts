@@ -109,7 +109,9 @@ export class Archive {
     return header;
   }
 
-  /** Returns the series with the highest revision in a readable header, and that header. The newer series wins a tie. */
+  /**
+   * Returns the series with the highest revision in a readable header, and that header. The newer series wins a tie.
+   */
   *findEnd(allSeries: readonly Series[]): Steps<SeriesEnd | null> {
     let found = null;
     let olderCount = 0;

@@ -60,8 +60,8 @@ const STOP_RETRY_MS = 500;
 export const STOP_MS = 20_000;
 
 /**
- * What the archive has after a stop: all writes of the cluster (`current`), all writes that were collected (`collected`),
- * or less than that (`unsaved`).
+ * What the archive has after a stop: all writes of the cluster (`current`), all writes that were collected
+ * (`collected`), or less than that (`unsaved`).
  */
 export type Outcome = 'current' | 'collected' | 'unsaved';
 
@@ -98,7 +98,9 @@ export class Archiver {
     this.#stoppedAt ??= this.#host.now();
   }
 
-  /** Returns the time at which the driver must fail any open call of this port. The deadline is Infinity until a stop. */
+  /**
+   * Returns the time at which the driver must fail any open call of this port. The deadline is Infinity until a stop.
+   */
   deadline(port: Call['port']): number {
     return (this.#stoppedAt ?? Infinity) + (port === 'cluster' ? STOP_CLUSTER_MS : STOP_MS);
   }
@@ -133,7 +135,9 @@ export class Archiver {
     return { archive, writer, collector: new Collector(host, start, this.#config.batchBytes) };
   }
 
-  /** Returns after a stop, when the archive is up to date. While the store fails, this method keeps collecting changes. */
+  /**
+   * Returns after a stop, when the archive is up to date. While the store fails, this method keeps collecting changes.
+   */
   *#follow(current: OpenSeries): Steps<void> {
     const host = this.#host;
     const { intervalMs } = this.#config;
@@ -210,7 +214,8 @@ export class Archiver {
   }
 
   /**
-   * Waits while another archiver adds files. Otherwise each of the two archivers would read the series in every interval.
+   * Waits while another archiver adds files. Otherwise each of the two archivers would read the
+   * series in every interval.
    */
   *#standBy({ archive, writer }: OpenSeries): Steps<void> {
     this.#host.log('waiting until the other program writes no more files');
@@ -275,8 +280,8 @@ export class Archiver {
   }
 
   /**
-   * Deletes the expired series, but first verifies the current series, which is intact if it still ends with the checksum
-   * that we wrote.
+   * Deletes the expired series, but first verifies the current series, which is intact if it still ends with the
+   * checksum that we wrote.
    */
   *#remove({ archive, writer }: OpenSeries, expired: readonly Series[]): Steps<void> {
     if (expired.length === 0) return;
@@ -351,8 +356,8 @@ export class Archiver {
   }
 
   /**
-   * Waits until the budget allows another base, or until a stop. Throws `CallFailed` after any wait, because the plan for
-   * the base is outdated then.
+   * Waits until the budget allows another base, or until a stop. Throws `CallFailed` after any wait,
+   * because the plan for the base is outdated then.
    */
   *#awaitBudget(): Steps<void> {
     const mustWait = (): boolean => !this.#hasBudget() && this.#stoppedAt === null;

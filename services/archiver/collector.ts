@@ -1,6 +1,6 @@
 /**
- * Turns the cluster's changes into the lines of the next file. Each revision begins with a *stamp*: a line with its number and
- * its time. `take` makes no call, so it also works when all nodes are lost.
+ * Turns the cluster's changes into the lines of the next file. Each revision begins with a *stamp*:
+ * a line with its number and its time. `take` makes no call, so it also works when all nodes are lost.
  */
 import { isGrantedLease } from '#core/api/reserved.js';
 import {
@@ -36,8 +36,8 @@ interface ReceivedRevision {
 }
 
 /**
- * The newest put, and a revision at which that put is visible. Reading the key again at this revision shows whether etcd
- * still has the same history.
+ * The newest put, and a revision at which that put is visible. Reading the key again at this revision shows whether
+ * etcd still has the same history.
  */
 export interface Sample {
   readonly pair: Pair;
@@ -92,7 +92,9 @@ export class Collector {
   #auth: Auth;
   #sample: Sample | null;
 
-  /** The collector holds about `bytesMax`, but always whole revisions. Further changes wait in the cluster's history. */
+  /**
+   * The collector holds about `bytesMax`, but always whole revisions. Further changes wait in the cluster's history.
+   */
   constructor(host: Host, start: Start, bytesMax: number) {
     this.#host = host;
     this.#identity = start.identity;
@@ -119,8 +121,8 @@ export class Collector {
   }
 
   /**
-   * Collects for `durationMs`. Returns whether the collector has caught up with the cluster. After an error, only `take`
-   * may follow.
+   * Collects for `durationMs`. Returns whether the collector has caught up with the cluster.
+   * After an error, only `take` may follow.
    */
   *poll(durationMs: number, readsUsers: boolean): Steps<boolean> {
     const hasRelevoNodes = !isEtcd(this.#identity);

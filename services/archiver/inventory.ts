@@ -44,7 +44,9 @@ function* lastKnownTime(archive: Archive, series: Series): Steps<number> {
   return UNKNOWN_TIME;
 }
 
-/** Remembers what earlier listings have shown, to notice a file that shrinks and a series that disappears as a whole. */
+/**
+ * Remembers what earlier listings have shown, to notice a file that shrinks and a series that disappears as a whole.
+ */
 export class Inventory {
   readonly #damaged = new Set<string>();
   /** The older series as they were first listed, by the names of their bases. */

@@ -2,9 +2,9 @@
  * Names and groups the files of an archive. In its *location*, a folder or a path in S3, each file is called
  * `LIFE/SERIES-NUMBER.jsonl`, such as `life-c1-7/00000002-00000015.jsonl`.
  *
- * A *life* is the time of a cluster between two wipes or restores (docs/backup.md). Each life has its own folder, because
- * revisions can repeat in the next life. A *series* is a full backup, the *base*, and the files of changes after it. No
- * file is overwritten, so two archivers cannot continue a series in different ways.
+ * A *life* is the time of a cluster between two wipes or restores (docs/backup.md). Each life has its own folder,
+ * because revisions can repeat in the next life. A *series* is a full backup, the *base*, and the files of changes
+ * after it. No file is overwritten, so two archivers cannot continue a series in different ways.
  */
 import type { ClusterIdentity, StoredFile } from './ports.js';
 
@@ -16,7 +16,9 @@ export interface Series {
   readonly sizes: ReadonlyMap<number, number>;
 }
 
-/** The value of `folder` if the files lie directly in the location, because the user has given the folder of one life. */
+/**
+ * The value of `folder` if the files lie directly in the location, because the user has given the folder of one life.
+ */
 export const NO_FOLDER = '';
 /** The number of the base in its series. */
 export const BASE_FILE = 0;
@@ -59,7 +61,9 @@ export function groupByLife(files: readonly StoredFile[]): Map<string, Series[]>
   return lives;
 }
 
-/** Returns the folder of a life. `generation` counts the lives with the same identity, which a restored etcd can keep. */
+/**
+ * Returns the folder of a life. `generation` counts the lives with the same identity, which a restored etcd can keep.
+ */
 export function lifeName({ clusterId, origin }: ClusterIdentity, generation = 1): string {
   const safeId = clusterId.replace(/[^\w-]/g, '_');
   const name = origin === null ? `life-${safeId}` : `life-${safeId}-${origin}`;

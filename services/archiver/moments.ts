@@ -35,8 +35,8 @@ export function* listLives(archive: Archive): Steps<Life[]> {
 }
 
 /**
- * Gives the keys of the moment to the consumer. Throws `Refusal` or `CallFailed`. `ownLife` is the name of a running cluster's
- * life. If the archive has several lives, `ownLife` is read, unless it has several generations (layout.ts).
+ * Gives the keys of the moment to the consumer. Throws `Refusal` or `CallFailed`. `ownLife` is the name of a running
+ * cluster's life. If the archive has several lives, `ownLife` is read, unless it has several generations (layout.ts).
  */
 export function* readMoment<Item>(
   archive: Archive,
@@ -45,7 +45,8 @@ export function* readMoment<Item>(
   ownLife: string | null = null,
 ): Steps<SeriesState> {
   const { allSeries, newest } = chooseLife(archive, yield* listLives(archive), ownLife);
-  // A series that follows the newest readable series may have had later revisions. Reading its header throws the reason.
+  // A series that follows the newest readable series may have had later revisions.
+  // Reading its header throws the reason.
   if (moment.kind === 'newest') {
     const later = allSeries.filter(({ id }) => id > (newest?.series.id ?? -1));
     for (const series of later) yield* archive.readHeader(series, lastFileOf(series));
@@ -71,8 +72,8 @@ export function* readMoment<Item>(
 }
 
 /**
- * Gives the changes after a revision to `onChange`, in their order, up to the end of the archive or its first gap. Returns the
- * last revision that was read. `readMoment` explains `ownLife` and the errors.
+ * Gives the changes after a revision to `onChange`, in their order, up to the end of the archive or its first gap.
+ * Returns the last revision that was read. `readMoment` explains `ownLife` and the errors.
  */
 export function* readChangesAfter(
   archive: Archive,

@@ -1,6 +1,7 @@
 /**
- * The calls that the archiver and its readers make to the store, the cluster and the clock. The callers are generators: they
- * yield one call at a time, and their driver sends back the result of the call, or throws `CallFailed` into the generator.
+ * The calls that the archiver and its readers make to the store, the cluster and the clock.
+ * The callers are generators: they yield one call at a time, and their driver sends back the result of the call,
+ * or throws `CallFailed` into the generator.
  */
 import type { Auth, ByteString, LeaseId, Pair } from '#core/kv/index.js';
 
@@ -12,9 +13,9 @@ export interface StoredFile {
 export interface StoreCalls {
   list(): readonly StoredFile[];
   /**
-   * Passes the bytes to `onChunk` while `onChunk` returns true. Returns false if the file does not exist, and the reason if
-   * only an operator can make the file readable. The driver starts to fetch the files `ahead`, and forgets all other
-   * prefetched files.
+   * Passes the bytes to `onChunk` while `onChunk` returns true. Returns false if the file does not exist,
+   * and the reason if only an operator can make the file readable. The driver starts to fetch the files `ahead`,
+   * and forgets all other prefetched files.
    */
   read(
     name: string,

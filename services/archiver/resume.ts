@@ -11,7 +11,9 @@ type Resumption =
   | { readonly kind: 'continue'; readonly writer: SeriesWriter; readonly start: Start }
   | { readonly kind: 'base'; readonly plan: BasePlan };
 
-/** The cluster has the same keys as a series at its last intact revision. `damage` names the file after that, if any. */
+/**
+ * The cluster has the same keys as a series at its last intact revision. `damage` names the file after that, if any.
+ */
 interface Match {
   readonly kind: 'same-keys';
   readonly state: SeriesState;
@@ -22,8 +24,8 @@ interface Match {
 type Comparison = Match | { readonly kind: 'replaced' | 'not-comparable'; readonly reason: string };
 
 /**
- * `onDamage` gets the name of each file that cannot be used. If the result continues from an archived revision (`start` or
- * `plan.from`), the cluster's watch is already open after that revision.
+ * `onDamage` gets the name of each file that cannot be used. If the result continues from an archived revision (`start`
+ * or `plan.from`), the cluster's watch is already open after that revision.
  */
 export function* resume(
   host: Host,

@@ -1,7 +1,7 @@
 /**
- * Decides the times in an archive. A restore of a time returns the state of the last stamp before that time, so a wrong
- * stamp is a wrong restore. A time therefore counts only while the clocks agree. Any other time is `UNKNOWN_TIME`, which a
- * restore refuses.
+ * Decides the times in an archive. A restore of a time returns the state of the last stamp before that time,
+ * so a wrong stamp is a wrong restore. A time therefore counts only while the clocks agree.
+ * Any other time is `UNKNOWN_TIME`, which a restore refuses.
  */
 import { UNKNOWN_TIME } from './archive.js';
 import { cluster, type ClusterIdentity, type Host, type Steps } from './ports.js';
@@ -30,7 +30,9 @@ export function* probe(host: Host): Steps<Probe> {
   return { ...identity, offsetMs: agrees ? wallMs - now : null };
 }
 
-/** The known times that this class returns never decrease. All parameters that end with `At` are values of `Host.now`. */
+/**
+ * The known times that this class returns never decrease. All parameters that end with `At` are values of `Host.now`.
+ */
 export class Timekeeper {
   #highestMs: number;
   /** No revision that is still to come was committed before this time. */

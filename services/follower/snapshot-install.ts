@@ -1,5 +1,6 @@
 /**
- * Installs the leader's snapshot on a follower that needs entries which the leader no longer has (Raft paper, section 7).
+ * Installs the leader's snapshot on a follower that needs entries which the leader no longer has
+ * (Raft paper, section 7).
  *
  * The storage writes the chunks to a file, verifies it, and loads a new state from it. Then `Replica` calls `install`.
  * A host has no memory for two large states, so a large old state is dropped before the loading. The old files stay
@@ -78,7 +79,9 @@ export class SnapshotInstall {
     ports.report({ type: 'snapshot', index, bytes, how: 'installed' });
   }
 
-  /** Rejects a snapshot that arrived damaged, so that the leader sends it again. Returns a failure if no state is left. */
+  /**
+   * Rejects a snapshot that arrived damaged, so that the leader sends it again. Returns a failure if no state is left.
+   */
   reject(index: LogIndex, reason: string): Failure | null {
     const { stepRaft, ports, applier } = this.#dependencies;
     if (applier.store.areKeysDropped) {

@@ -29,12 +29,14 @@ const INTERVAL_MS = 1_000;
 /** Nothing is kept for a follower that was silent for this number of election timeouts. */
 const SILENT_TIMEOUTS_MAX = 10;
 /**
- * The kept log may be this many times as large as the snapshot and SNAPSHOT_BYTES together. Beyond that, a newer snapshot
- * is faster. This limit must exceed the log between two snapshots, because a transfer may begin just before the next
- * snapshot.
+ * The kept log may be this many times as large as the snapshot and SNAPSHOT_BYTES together.
+ * Beyond that, a newer snapshot is faster. This limit must exceed the log between two snapshots, because a transfer may
+ * begin just before the next snapshot.
  */
 const KEPT_LOG_FACTOR = 2;
-/** After this many intervals with a limit, one interval without a limit shows how much the clients want to write now. */
+/**
+ * After this many intervals with a limit, one interval without a limit shows how much the clients want to write now.
+ */
 const LIMITED_INTERVALS_MAX = 9;
 
 export class CatchUp {
@@ -60,7 +62,9 @@ export class CatchUp {
     return this.#writeRateMax;
   }
 
-  /** Protects the snapshots that are being sent, and measures the followers. A leader calls it several times a second. */
+  /**
+   * Protects the snapshots that are being sent, and measures the followers. A leader calls it several times a second.
+   */
   poll(now: number): void {
     const { raft, storage } = this.#dependencies;
     for (const { node, sending } of raft.progress()) {

@@ -85,7 +85,9 @@ export class LeaderDuties {
   #expiriesHeldUntilIndex = 0;
   #wasPostponed = false;
 
-  /** `leaseLifetimeMs` gives the time until a lease expires if no keep-alive arrives. In production, this is its TTL. */
+  /**
+   * `leaseLifetimeMs` gives the time until a lease expires if no keep-alive arrives. In production, this is its TTL.
+   */
   constructor(
     config: LeaderConfig,
     now: number,

@@ -13,7 +13,10 @@ export interface SnapshotLimits {
   readonly entriesMax: number;
   /** The limit for the bytes of these commands. It rises to half the size of the last snapshot. */
   readonly bytesMax: number;
-  /** The time without writes, if the state has changed since the last snapshot. `auto` also limits the bytes of such snapshots. */
+  /**
+   * The time without writes, if the state has changed since the last snapshot.
+   * `auto` also limits the bytes of such snapshots.
+   */
   readonly quietMs: number | 'auto';
 }
 

@@ -57,8 +57,8 @@ const LONG_READ_REFUSAL = refused(
   'this request changes nothing and visits many keys; send it as a read.',
 );
 /**
- * The window limits the bytes that are proposed and not applied yet. It is a small part of the log's memory, because such
- * a write is in memory several times: as a request, a command, a text, and a line of the log.
+ * The window limits the bytes that are proposed and not applied yet. It is a small part of the log's memory,
+ * because such a write is in memory several times: as a request, a command, a text, and a line of the log.
  */
 const WINDOW_FRACTION_OF_LOG = 1 / 8;
 const WINDOW_FRACTION_OF_FREE_QUOTA = 1 / 4;

@@ -55,7 +55,10 @@ export class KeysFileSchedule {
     this.#recoveredIndex = recoveredIndex;
   }
 
-  /** Returns what to do with the file now: to write it, to mark it as outdated, or nothing. The caller must then do that. */
+  /**
+   * Returns what to do with the file now: to write it, to mark it as outdated, or nothing.
+   * The caller must then do that.
+   */
   poll(store: Progress, now: number): 'write' | 'mark' | null {
     if (store.revision === this.#fileRevision || now < this.#retryAt) return null;
     if (store.appliedIndex < this.#recoveredIndex) return null;
@@ -107,7 +110,8 @@ export class KeysFileSchedule {
     const bytes = pairBytes + keyCount * SEPARATOR_BYTES;
     const affordableAt = this.#budget.availableAt(bytes);
     if (this.#lastWriteAt === -Infinity) return affordableAt;
-    // Escapes may have made the last file larger than expected. A store that has shrunk since does not wait for that debt.
+    // Escapes may have made the last file larger than expected. A store that has shrunk since does
+    // not wait for that debt.
     const paidAt = this.#lastWriteAt + this.#budget.msToEarn(bytes * ESCAPE_FACTOR_MAX);
     return Math.max(this.#lastWriteAt + this.#intervalMs, Math.min(affordableAt, paidAt));
   }

@@ -168,8 +168,8 @@ export class Members {
   }
 
   /**
-   * A removed node may be added again with another data directory, before the connection to its last process breaks. The
-   * old greeting must not be recorded for the new process, which would be rejected from then on.
+   * A removed node may be added again with another data directory, before the connection to its last process breaks.
+   * The old greeting must not be recorded for the new process, which would be rejected from then on.
    */
   #forgetGreetingsExcept(kept: readonly NodeId[]): void {
     for (const node of this.#greeted.keys()) {

@@ -23,7 +23,9 @@ export type ConnectionId = number;
 /** Returns the connection of the requests that this node has forwarded. */
 export const connectionOfForwarder = (node: NodeId): ConnectionId => 0 - node;
 
-/** Returns the node that has forwarded the requests of this connection, or null for the stream of a client or a proxy. */
+/**
+ * Returns the node that has forwarded the requests of this connection, or null for the stream of a client or a proxy.
+ */
 export const forwarderOf = (connection: ConnectionId): NodeId | null =>
   connection < 0 ? (-connection as NodeId) : null;
 

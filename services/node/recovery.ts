@@ -25,8 +25,8 @@ export interface RecoveredReplica extends Recovered {
 export function restoreRaft(config: ReplicaConfig, recovered: Recovered): Raft {
   const { vote, base, entries, commitIndex, snapshot, identity } = recovered;
   const isEmpty = entries.length === 0 && snapshot === null;
-  // An empty node is "muted" until it gets data, or all nodes are empty (`founding.ts`). The flag is saved with the vote.
-  // An empty node with a term above 0 and no flag has seen a first election fail, so it may campaign.
+  // An empty node is "muted" until it gets data, or all nodes are empty (`founding.ts`). The flag is saved with
+  // the vote. An empty node with a term above 0 and no flag has seen a first election fail, so it may campaign.
   const isFounder = foundsAlone(config, identity.voters) || identity.restore === 'founder';
   const isMuted = vote.muted === true || (vote.term === 0 && !isFounder);
   const mayCampaign = !isEmpty || !isMuted;

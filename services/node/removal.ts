@@ -1,10 +1,10 @@
 /**
  * Decides when a node refuses a peer that is not a member, and when a node believes that it was removed itself.
  *
- * There is no list of removed ids, because `member replace` uses an id again. And a node whose log is behind must accept
- * a leader or a candidate that it does not know as a member (Raft dissertation, section 4.1). So only a node with a
- * working leader refuses peers that are not members. Against a host that lies, only revocation helps
- * (docs/tls.md#a-host-was-stolen).
+ * There is no list of removed ids, because `member replace` uses an id again. And a node whose log is behind
+ * must accept a leader or a candidate that it does not know as a member (Raft dissertation, section 4.1).
+ * So only a node with a working leader refuses peers that are not members. Against a host that lies,
+ * only revocation helps (docs/tls.md#a-host-was-stolen).
  */
 import { isMember, isQuorum, type NodeId, type Raft } from '#core/raft/index.js';
 import { shellQuote } from '#core/text/shell-quote.js';
@@ -38,9 +38,9 @@ export function checkMembership(
 }
 
 /**
- * Returns the leader's message if this node was removed, or null. Any peer can claim to lead, so a majority of the other
- * voters must refuse this node too. `answers` has the last answer of each peer, which is null if the peer accepted this
- * node.
+ * Returns the leader's message if this node was removed, or null. Any peer can claim to lead,
+ * so a majority of the other voters must refuse this node too. `answers` has the last answer of each peer,
+ * which is null if the peer accepted this node.
  */
 export function findRemoval(
   answers: ReadonlyMap<NodeId, PeerRefusal | null>,

@@ -25,8 +25,8 @@ export interface NodeRules {
   /** A request is rejected if its caller has no room for the request in the memory pool for clients. */
   readonly admits: (hasRoom: boolean) => boolean;
   /**
-   * A new leader does not know when a lease was last kept alive, so the lifetime is the full TTL. `isInherited` says that the
-   * lease is from before the leader's election.
+   * A new leader does not know when a lease was last kept alive, so the lifetime is the full TTL.
+   * `isInherited` says that the lease is from before the leader's election.
    */
   readonly leaseTermMs: (ttlMs: number, isInherited: boolean) => number;
   /** A lease can't be kept alive any more once its expiry has been proposed. */

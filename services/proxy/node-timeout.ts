@@ -75,8 +75,9 @@ export class FixedTimeout implements NodeTimeout {
 }
 
 /**
- * For a node that only answers polls, such as a member of etcd. A busy proxy sends its polls late, and needs several
- * turns of its event loop to read an answer. So only ticks count the silence, and each tick counts at most one interval.
+ * For a node that only answers polls, such as a member of etcd. A busy proxy sends its polls late,
+ * and needs several turns of its event loop to read an answer. So only ticks count the silence, and each tick counts
+ * at most one interval.
  */
 export class PolledTimeout extends FixedTimeout {
   /** Moving a watch makes etcd replay its events, and may need a new login. Waiting for a short stall is cheaper. */

@@ -12,7 +12,9 @@ import type { Report, RouterConfig } from './types.js';
 /** `read` is a linearizable read, and `stale` is a read that may return old data. */
 type ReadType = 'read' | 'stale' | 'watch';
 
-/** A follower that lags by more log entries than this gets no linearizable reads, because the reads would wait there. */
+/**
+ * A follower that lags by more log entries than this gets no linearizable reads, because the reads would wait there.
+ */
 export const LAG_ENTRIES_MAX = 20_000;
 
 /** Tests and lessons can replace these rules (rules.ts). */

@@ -1,6 +1,6 @@
 /**
- * The rules on which the router's guarantees depend, each as a named function. Production uses `ROUTER_RULES`. Tests and
- * the dashboard's lessons replace one rule to show what breaks without it.
+ * The rules on which the router's guarantees depend, each as a named function. Production uses `ROUTER_RULES`.
+ * Tests and the dashboard's lessons replace one rule to show what breaks without it.
  *
  * The rules for choosing a node are in write-routing.ts and read-balancing.ts. The rules for retries are here. Each
  * time a request is sent to a node is one *attempt*.
@@ -57,7 +57,10 @@ export const ROUTER_RULES = Object.freeze({
   isUnknownAfterNotDone: (kind: number, mayHaveHappened: boolean): boolean =>
     mayHaveHappened && kind === RequestKind.write,
 
-  /** A node gets credit (permission to send more of a stream) only after the stream has begun. A node ignores earlier credit. */
+  /**
+   * A node gets credit (permission to send more of a stream) only after the stream has begun.
+   * A node ignores earlier credit.
+   */
   mayGrantCredit: (hasBegun: boolean): boolean => hasBegun,
 });
 

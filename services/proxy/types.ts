@@ -182,7 +182,10 @@ export type RouterReport =
       readonly requests: number;
       readonly reason: RetryReason;
     }
-  /** `health` is as in `RouterNodeView`, or `stopped`. `detail` is the node's problem, or why its connection ended. It may be empty. */
+  /**
+   * `health` is as in `RouterNodeView`, or `stopped`. `detail` is the node's problem, or why its
+   * connection ended. It may be empty.
+   */
   | {
       readonly type: 'health';
       readonly node: number;

@@ -1,6 +1,6 @@
 /**
- * The one property: a restore returns the exact state of its moment, or refuses. It refuses a moment that was reported as
- * saved only if files were lost, or the moment has expired.
+ * The one property: a restore returns the exact state of its moment, or refuses. It refuses a moment that was reported
+ * as saved only if files were lost, or the moment has expired.
  */
 import { keyLine } from '#core/kv/index.js';
 import { Refusal } from '#services/archiver/archive.js';
@@ -40,7 +40,10 @@ export function restore(store: MemoryStore, life: string | null, moment: Moment)
   }
 }
 
-/** Throws unless a restore refuses, or returns what one of the histories had at that moment. Returns the refusal or null. */
+/**
+ * Throws unless a restore refuses, or returns what one of the histories had at that moment.
+ * Returns the refusal or null.
+ */
 export function checkExact(
   store: MemoryStore,
   life: string,
@@ -67,7 +70,9 @@ export function checkExact(
   );
 }
 
-/** Throws unless the changes after a revision are those of one of the histories, as far as the reader says that it got. */
+/**
+ * Throws unless the changes after a revision are those of one of the histories, as far as the reader says that it got.
+ */
 export function checkChanges(
   store: MemoryStore,
   life: string,

@@ -1,6 +1,6 @@
 /**
- * The production codecs, for worlds in which frames and peer messages travel as bytes too, and not only payloads. They are not pure code, so the entry points
- * pass them in (wire.ts).
+ * The production codecs, for worlds in which frames and peer messages travel as bytes too, and not only payloads.
+ * They are not pure code, so the entry points pass them in (wire.ts).
  */
 import type { NodeState, Reply, Request } from '#core/envelope/frames.js';
 import type { PeerMessage, Storage } from './state-machines.js';

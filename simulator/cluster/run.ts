@@ -197,8 +197,8 @@ function live(world: World): void {
 }
 
 /**
- * A contender wins only if several requests in a row meet their timeout. That is luck while the spikes of one round trip
- * can exceed the timeout. They are no excuse if the operator or another kind of client is not done.
+ * A contender wins only if several requests in a row meet their timeout. That is luck while the spikes of one round
+ * trip can exceed the timeout. They are no excuse if the operator or another kind of client is not done.
  */
 function spikesMayStarveContender(world: World): boolean {
   const { plan, operator, clients, leaseHolders, etcdClients } = world;
@@ -270,11 +270,13 @@ function passDeadlines(world: World): void {
 }
 
 /**
- * How long a watch may take to get all changes, when all nodes have applied them. It is shorter than the interval of the messages
- * about progress, which would hide a change that is held back.
+ * How long a watch may take to get all changes, when all nodes have applied them. It is shorter than the interval of
+ * the messages about progress, which would hide a change that is held back.
  */
 const DELIVERED_WITHIN_MS = 3_000;
-/** The same right after the faults: a watcher or a proxy may first have to notice a dead connection, and connect again. */
+/**
+ * The same right after the faults: a watcher or a proxy may first have to notice a dead connection, and connect again.
+ */
 const AFTER_FAULTS_MS = 20_000;
 
 /** Watches are live: each gets each change, and the end of each revision, without a further write. */

@@ -1,6 +1,7 @@
 /**
- * Records the answers of a student's function, and replays them. The simulation is deterministic, so the answers are
- * enough to repeat a run. A link to a counter-example therefore contains only data, and the dashboard runs no foreign code.
+ * Records the answers of a student's function, and replays them. The simulation is deterministic,
+ * so the answers are enough to repeat a run. A link to a counter-example therefore contains only data,
+ * and the dashboard runs no foreign code.
  */
 import type { WorldRules } from '../cluster/index.js';
 import { worldRules, type Wrong } from '../mutants/bugs/wrong.js';
@@ -29,7 +30,9 @@ export class Recording {
     this.#answers.set(key, answers);
   }
 
-  /** Returns a name for `Start.rulesOff`. The replay repeats the last answer, so equal answers at the end are left out. */
+  /**
+   * Returns a name for `Start.rulesOff`. The replay repeats the last answer, so equal answers at the end are left out.
+   */
   encode(name: ExerciseName): string {
     const rows = [...this.#answers].map(([key, answers]) => {
       const lastChange = answers.findLastIndex((answer) => answer !== answers.at(-1));

@@ -1,7 +1,7 @@
 /**
- * Encodes nodes and messages as integers for hashing, as if the nodes had other ids. The encoding contains everything
- * that a step may depend on: `encoding.long.test.ts` changes each field of many states, and checks that the hash changes.
- * For unordered collections, the hashes of the elements are added.
+ * Encodes nodes and messages as integers for hashing, as if the nodes had other ids.
+ * The encoding contains everything that a step may depend on: `encoding.long.test.ts` changes each field of many
+ * states, and checks that the hash changes. For unordered collections, the hashes of the elements are added.
  */
 import type { Entry, Message, RaftState, Vote } from '#core/raft/index.js';
 import { Hasher } from './hash.js';

@@ -1,4 +1,7 @@
-/** Converts between the operations of `core/kv` and etcd's messages, as far as the simulated clients and the proxy use them. */
+/**
+ * Converts between the operations of `core/kv` and etcd's messages, as far as the simulated clients
+ * and the proxy use them.
+ */
 import type { MethodName } from '#core/api/methods.js';
 import type { Compare, KeyRange, Operation } from '#core/kv/index.js';
 import { decode, encode, type Encodable, type MessageType } from '#core/protobuf/index.js';

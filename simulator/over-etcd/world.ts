@@ -1,4 +1,7 @@
-/** One seed: the production code for writes, watches and ranges in front of etcd, between random clients and a model of etcd. */
+/**
+ * One seed: the production code for writes, watches and ranges in front of etcd, between random clients
+ * and a model of etcd.
+ */
 import type { LeaseId } from '#core/kv/index.js';
 import { ExactlyOnceSession } from '#services/proxy/over-etcd/exactly-once/session.js';
 import type { Member, WritePorts } from '#services/proxy/over-etcd/exactly-once/types.js';

@@ -16,8 +16,8 @@ export const DEFAULTS = Object.freeze({
 });
 
 /**
- * Production waits long enough before an early election for links that take this long. With slower links, two nodes would
- * often campaign together. So the playground waits longer, in proportion.
+ * Production waits long enough before an early election for links that take this long.
+ * With slower links, two nodes would often campaign together. So the playground waits longer, in proportion.
  */
 const FAST_LINK_MS = 0.4;
 

@@ -90,8 +90,8 @@ export class Playground {
   }
 
   /**
-   * How long the fastest message takes that is on its way now, ms; Infinity if there is none. The regular reports to the
-   * proxy do not count.
+   * How long the fastest message takes that is on its way now, ms; Infinity if there is none.
+   * The regular reports to the proxy do not count.
    */
   get travelMs(): number {
     const { network, now } = this.world;

@@ -166,7 +166,9 @@ export interface KeyStatus {
   readonly version: number;
 }
 
-/** The purposes of messages. `copy` is AppendEntries with entries, `commit` is one without, and `stored` its success. */
+/**
+ * The purposes of messages. `copy` is AppendEntries with entries, `commit` is one without, and `stored` its success.
+ */
 export const MESSAGE_KINDS = [
   'request',
   'answer',

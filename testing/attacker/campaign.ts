@@ -131,8 +131,8 @@ export class Campaign {
   }
 
   /**
-   * The promise names two opponents: one address, and callers without a login. Each cell has other addresses, because wrong
-   * passwords slow down further guesses.
+   * The promise names two opponents: one address, and callers without a login. Each cell has other addresses,
+   * because wrong passwords slow down further guesses.
    */
   #attackers({ inspector }: Scene, needsUsers: boolean): readonly Attacker[] {
     const { random } = this.#arsenal;

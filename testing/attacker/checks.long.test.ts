@@ -21,7 +21,10 @@ import { plainMessage } from './inputs/shapes.js';
 import { listTargets } from './targets.js';
 
 const TEST_MS = 600_000;
-/** Responses steer the search, so a seed does not fix its length. Over HTTP it takes 22 rounds on average, and at times 100. */
+/**
+ * Responses steer the search, so a seed does not fix its length. Over HTTP it takes 22 rounds on
+ * average, and at times 100.
+ */
 const ROUNDS_MAX = 1_000;
 const SCHEMA = new Schema(REPOSITORY);
 const MEMORY_MIB = 768;

@@ -44,9 +44,9 @@ export function together(attacks: readonly Attack[]): Play {
 }
 
 /**
- * Returns groups of cells, which take turns. No run has time for all cells, so each group begins with those that can
- * cause the most work for each byte: the messages with the most lists, the envelope stream, which has batches, and the proxy,
- * which passes the work on.
+ * Returns groups of cells, which take turns. No run has time for all cells, so each group begins with those that
+ * can cause the most work for each byte: the messages with the most lists, the envelope stream, which has batches,
+ * and the proxy, which passes the work on.
  */
 export function planCells(schema: Schema, random: Random): Cell[][] {
   const targets = random.shuffle(listTargets(schema));

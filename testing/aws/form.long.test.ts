@@ -75,7 +75,8 @@ withProgram('systemd-analyze')('units', () => {
       for (const line of ['Restart=always', 'Type=notify', 'WatchdogSec=20', 'NotifyAccess=all']) {
         assert.ok(text.split('\n').includes(line), `${name}: ${line}`);
       }
-      // The first stops the compiler of Node.js. The second hides the id of the boot, so a restart would wait for the lock.
+      // The first stops the compiler of Node.js. The second hides the id of the boot, so a restart
+      // would wait for the lock.
       assert.doesNotMatch(text, /^(?:MemoryDenyWriteExecute|ProcSubset)/m);
     }
   });

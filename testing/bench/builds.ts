@@ -43,7 +43,10 @@ export function buildCallers(): string {
   return program;
 }
 
-/** Returns a folder with npm's `etcd3`. It is that of the tests of etcd's clients, so the project itself does not depend on the package. */
+/**
+ * Returns a folder with npm's `etcd3`. It is that of the tests of etcd's clients, so the project itself does not
+ * depend on the package.
+ */
 export function installEtcd3(): string {
   const directory = join(REPOSITORY, 'results/etcd-clients/javascript');
   cpSync(join(REPOSITORY, 'testing/etcd/clients/javascript'), directory, { recursive: true });

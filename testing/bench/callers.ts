@@ -1,4 +1,7 @@
-/** The load generator, in a process of its own: etcd's Go client (testing/etcd/clients/go/callers), or a Node program (node-callers/). */
+/**
+ * The load generator, in a process of its own: etcd's Go client (testing/etcd/clients/go/callers),
+ * or a Node program (node-callers/).
+ */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
@@ -8,7 +11,10 @@ export type Load = {
   /** The number of keys, watches or leases, depending on the kind. */
   readonly keys: number;
   readonly valueBytes: number;
-  /** The number of connections that share the watches of the kind `events`, or the callers of a Node program. Default: 1. */
+  /**
+   * The number of connections that share the watches of the kind `events`, or the callers of a
+   * Node program. Default: 1.
+   */
   readonly clients?: number;
 } & Pace;
 

@@ -1,6 +1,7 @@
 /**
- * A network between the processes of the benchmark. They run in a network namespace whose loopback device delays every packet.
- * So each node, each proxy and the callers seem to have their own host, and it does not matter which node leads.
+ * A network between the processes of the benchmark. They run in a network namespace whose loopback device
+ * delays every packet. So each node, each proxy and the callers seem to have their own host, and it does not
+ * matter which node leads.
  */
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';

@@ -24,7 +24,9 @@ export type Sample = { readonly failed: number } & Partial<
   Record<(typeof METRICS)[number]['name'], number | undefined>
 >;
 
-/** `samples` has the rounds of each system in `names`. The ratios refer to the first system, to etcd and to its proxy. */
+/**
+ * `samples` has the rounds of each system in `names`. The ratios refer to the first system, to etcd and to its proxy.
+ */
 export function formatReport(
   names: readonly string[],
   samples: readonly (readonly Sample[])[],

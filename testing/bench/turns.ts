@@ -1,6 +1,6 @@
 /**
- * The method of the benchmark. A shared machine changes its speed within seconds, so the systems take short turns, and a
- * turn is compared only with the other turns of its round.
+ * The method of the benchmark. A shared machine changes its speed within seconds, so the systems take short turns,
+ * and a turn is compared only with the other turns of its round.
  */
 
 /** Returns the results of each system, by round. The order rotates, so no system is always first. */

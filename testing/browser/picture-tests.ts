@@ -37,7 +37,10 @@ async function expectReadable(watched: WatchedPage): Promise<void> {
 const rowOf = ({ page }: WatchedPage, node: string): Locator =>
   page.locator('.backend').filter({ has: page.getByText(node, { exact: true }) });
 
-/** The name of the node that gets the writes, if the table shows it as leader. One query, because the leader may change between two. */
+/**
+ * The name of the node that gets the writes, if the table shows it as leader. One query, because the leader
+ * may change between two.
+ */
 const LEADER_WITH_WRITES =
   '//*[@class="backend"][*[contains(@class, "writes used")]]/*[. = //tr[contains(@class, "leader")]/th/b]';
 

@@ -20,7 +20,10 @@ export interface Site {
   readonly endpoints: readonly string[];
 }
 
-/** A test that only `npm run proof` runs. Each open page costs seconds, so CI has time for one or two tests of each topic. */
+/**
+ * A test that only `npm run proof` runs. Each open page costs seconds, so CI has time for one or two
+ * tests of each topic.
+ */
 export function fullSizeTest(title: string, body: () => Promise<void>, timeoutMs = 300_000): void {
   if (IS_FULL_SIZE) test(title, body, timeoutMs);
 }

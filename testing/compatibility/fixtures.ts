@@ -38,7 +38,10 @@ export function replayLog(directory: string, store = new Store(), last = Infinit
   return store;
 }
 
-/** Returns the SHA-256 of the names and bytes of all files in a folder, except hidden ones and those that match `ignored`. */
+/**
+ * Returns the SHA-256 of the names and bytes of all files in a folder, except hidden ones and those
+ * that match `ignored`.
+ */
 export function hashFolder(folder: string, ignored?: RegExp): string {
   const hash = createHash('sha256');
   const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });

@@ -1,4 +1,7 @@
-/** Each reader names a file of another release as such, and changes nothing. `storage-proof flips` tests the opposite case. */
+/**
+ * Each reader names a file of another release as such, and changes nothing.
+ * `storage-proof flips` tests the opposite case.
+ */
 import {
   cpSync,
   mkdtempSync,

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# install-engine.sh FOLDER: installs Debian 13 with Docker into a new folder. It also writes /amd64.tar and /arm64.tar there,
-# which stand in for Node's images. It downloads only from Debian and npm. with-engine.sh calls it, with mounts of its own.
+# install-engine.sh FOLDER: installs Debian 13 with Docker into a new folder. It also writes /amd64.tar
+# and /arm64.tar there, which stand in for Node's images. It downloads only from Debian and npm.
+# with-engine.sh calls it, with mounts of its own.
 set -euo pipefail
 root=$1
 umask 022

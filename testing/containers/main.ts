@@ -1,4 +1,7 @@
-/** Builds the image, and runs compose.yaml with Docker: the commands of docs/operate.md, and failovers under checked writes. */
+/**
+ * Builds the image, and runs compose.yaml with Docker: the commands of docs/operate.md, and failovers
+ * under checked writes.
+ */
 import assert from 'node:assert/strict';
 import { exec, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# with-engine.sh COMMAND...: runs the command with the Docker of this machine. If there is none, it starts a private engine, whose
-# networks, mounts and processes are in namespaces that end with the command. Exit status 77 if it can do neither.
+# with-engine.sh COMMAND...: runs the command with the Docker of this machine. If there is none,
+# it starts a private engine, whose networks, mounts and processes are in namespaces that end with the command.
+# Exit status 77 if it can do neither.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 HERE=testing/containers

@@ -15,7 +15,10 @@ import { NODE_COMPILE_CACHE } from './compile-cache.js';
 export const RELEVO = join(REPOSITORY, 'services/client/bin/relevo.js');
 
 export interface CommandOptions {
-  /** Where the command looks for a `.env`, and saves the plans of `undo`. The default is the system's temporary directory. */
+  /**
+   * Where the command looks for a `.env`, and saves the plans of `undo`. The default is the
+   * system's temporary directory.
+   */
   readonly directory?: string;
   /** The command sees no other variables of Relevo. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
@@ -37,8 +40,8 @@ export interface Answered {
 }
 
 /**
- * Runs the command in this process, with real connections. That saves 0.3 s for each call. Paths in `words` must be absolute.
- * Use `spawnRelevo` if signals, pipes, child processes or the working directory are the point.
+ * Runs the command in this process, with real connections. That saves 0.3 s for each call. Paths in `words` must
+ * be absolute. Use `spawnRelevo` if signals, pipes, child processes or the working directory are the point.
  */
 export async function relevo(
   words: readonly string[],
@@ -91,7 +94,9 @@ export interface SpawnOptions extends Pick<CommandOptions, 'directory' | 'enviro
   readonly program?: string;
 }
 
-/** Runs the command as from a shell in `directory`. `child` is available at once, so that a test can send it signals. */
+/**
+ * Runs the command as from a shell in `directory`. `child` is available at once, so that a test can send it signals.
+ */
 export function spawnRelevo(
   words: readonly string[],
   { directory = tmpdir(), environment, input, launcher = [], program = RELEVO }: SpawnOptions = {},

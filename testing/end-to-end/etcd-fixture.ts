@@ -1,6 +1,6 @@
 /**
- * The part of the fixture for tests with real members of etcd, and for tests that must pass on both back ends. The variable ETCD names
- * another program than the installed `etcd`.
+ * The part of the fixture for tests with real members of etcd, and for tests that must pass on both back ends.
+ * The variable ETCD names another program than the installed `etcd`.
  */
 import { tmpdir } from 'node:os';
 import process from 'node:process';

@@ -1,6 +1,6 @@
 /**
- * The fixture of the end-to-end tests. A start of a cluster takes seconds, so the tests of a Jest file share their clusters.
- * Everything else that a test gets here ends with that test. Tests that use it must not be concurrent.
+ * The fixture of the end-to-end tests. A start of a cluster takes seconds, so the tests of a Jest file share
+ * their clusters. Everything else that a test gets here ends with that test. Tests that use it must not be concurrent.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -68,8 +68,8 @@ afterAll(async () => {
 
 /**
  * A ready cluster that all tests of the file with equal options share. The default has three nodes and a proxy.
- * A test may stop, kill or pause its processes, because they run again before the next test gets it. Any node may lead, and the
- * data of earlier tests stays. A test that changes members, users or files needs `ownCluster`.
+ * A test may stop, kill or pause its processes, because they run again before the next test gets it. Any node may lead,
+ * and the data of earlier tests stays. A test that changes members, users or files needs `ownCluster`.
  */
 export async function sharedCluster(options: SharedOptions = {}): Promise<Fixture> {
   const at = shared.findIndex((entry) => isDeepStrictEqual(entry.options, options));
@@ -92,7 +92,10 @@ export async function sharedCluster(options: SharedOptions = {}): Promise<Fixtur
   return fixtureOf(cluster);
 }
 
-/** A shared cluster without keys and leases, for a test that reads all keys, or expects that only its own writes make revisions. */
+/**
+ * A shared cluster without keys and leases, for a test that reads all keys, or expects that only its own
+ * writes make revisions.
+ */
 export async function emptyCluster(options: SharedOptions = {}): Promise<Fixture> {
   const fixture = await sharedCluster(options);
   const client = await fixture.connect();

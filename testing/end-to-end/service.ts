@@ -64,7 +64,9 @@ export interface Running {
   readonly kill: () => Promise<unknown>;
 }
 
-/** `dotEnv` null: the directory has its file already. `launcher`: a prefix for the command, such as `ip netns exec ada`. */
+/**
+ * `dotEnv` null: the directory has its file already. `launcher`: a prefix for the command, such as `ip netns exec ada`.
+ */
 export function startService(
   service: Program,
   directory: string,

@@ -1,4 +1,7 @@
-/** Real clusters in temporary directories. Tests get them through fixture.ts. This part needs no Jest, so programs can use it too. */
+/**
+ * Real clusters in temporary directories. Tests get them through fixture.ts. This part needs no Jest,
+ * so programs can use it too.
+ */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,14 +17,20 @@ import {
 import { NODE_COMPILE_CACHE } from './compile-cache.js';
 
 export interface TemporaryOptions extends Omit<ClusterOptions, 'dataDirectory' | 'ports'> {
-  /** The default is `quick`. The `shipped` timers adapt to the network, and a busy host may change their leader at any time. */
+  /**
+   * The default is `quick`. The `shipped` timers adapt to the network, and a busy host may change
+   * their leader at any time.
+   */
   readonly timers?: 'quick' | 'shipped';
 }
 
 /** What a test works with. */
 export interface Temporary {
   readonly cluster: Cluster;
-  /** A client of the node with this name. The default is the proxies, or else the first node. It is closed when the test ends. */
+  /**
+   * A client of the node with this name. The default is the proxies, or else the first node.
+   * It is closed when the test ends.
+   */
   readonly connect: (node?: string, options?: ConnectOptions) => Promise<Relevo>;
 }
 
@@ -128,8 +137,8 @@ export async function withCluster(
 }
 
 /**
- * If another node wins the first election, the first node asks it for the leadership. That must not surprise a test. The node gives up
- * after a few attempts, so this does too.
+ * If another node wins the first election, the first node asks it for the leadership. That must not surprise a test.
+ * The node gives up after a few attempts, so this does too.
  */
 async function awaitFirstLeader(cluster: Cluster): Promise<void> {
   const first = cluster.nodes[0]?.name;

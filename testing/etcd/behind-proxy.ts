@@ -19,7 +19,8 @@ export async function startProxyHere(
   const port = await choosePort(0, 'random', new Set());
   const environment = {
     BACKEND: `etcd://${members.join()}`,
-    // Without a user, the proxy can't read the status of an etcd that has users, and would soon take its members for lost.
+    // Without a user, the proxy can't read the status of an etcd that has users, and would soon take
+    // its members for lost.
     BACKEND_USER: `root:${PASSWORD}`,
     PROXY_PORT: String(port),
     PROXY_HTTP_PORT: String(await choosePort(0, 'random', new Set([port]))),

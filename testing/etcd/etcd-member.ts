@@ -14,8 +14,8 @@ export class EtcdMember {
   }
 
   /**
-   * `certificates`: a folder as Relevo makes it for a proxy. The member then uses TLS, demands a certificate from its clients, and may
-   * not be ready yet.
+   * `certificates`: a folder as Relevo makes it for a proxy. The member then uses TLS, demands a certificate from its
+   * clients, and may not be ready yet.
    */
   static async start(program: string, root: string, certificates = ''): Promise<EtcdMember> {
     const tls = certificates !== '';

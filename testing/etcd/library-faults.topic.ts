@@ -1,4 +1,7 @@
-/** Our library at two proxies in front of three members of etcd, with users, under faults. With TEST_SIZE=25, it makes 50,000 writes. */
+/**
+ * Our library at two proxies in front of three members of etcd, with users, under faults.
+ * With TEST_SIZE=25, it makes 50,000 writes.
+ */
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { RelevoError, type Relevo } from '#services/client/index.js';
@@ -28,7 +31,10 @@ const TEST_MS_MAX = 1_200_000;
 const random = new Random(1);
 const schema = new Schema(REPOSITORY);
 
-/** Starts etcd with users. The proxies get root's rights, so any call that runs with their rights in place of the caller's does harm. */
+/**
+ * Starts etcd with users. The proxies get root's rights, so any call that runs with their rights in place of
+ * the caller's does harm.
+ */
 async function etcdWithUsers() {
   const etcd = await ownEtcd();
   const port = Number(etcd.addresses[0]?.split(':')[1]);

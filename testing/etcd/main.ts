@@ -1,6 +1,6 @@
 /**
- * `npm run proof -- etcd-check`: random programs of etcd's API, on a real etcd and on Relevo. Ends with exit status 1 if an answer
- * differs, and with 77 if there is no etcd.
+ * `npm run proof -- etcd-check`: random programs of etcd's API, on a real etcd and on Relevo.
+ * Ends with exit status 1 if an answer differs, and with 77 if there is no etcd.
  */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -23,8 +23,8 @@ const ROOT = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
 const BUILT = join(REPOSITORY, 'results', 'etcd-clients', 'go', 'bin', 'etcd');
 
 /**
- * Only users who may read the keys of all leases see the list, and a proxy in front of etcd has a lease with keys that clients may not
- * read.
+ * Only users who may read the keys of all leases see the list, and a proxy in front of etcd has a lease with keys that
+ * clients may not read.
  */
 const HIDDEN_LEASES = 'LeaseLeases: done | etcdserver: permission denied';
 

@@ -82,7 +82,10 @@ async function watch(...args: Parameters<typeof openWatch>): Promise<string[]> {
   return seen;
 }
 
-/** `seen` grows: the key of each event, `progress` for a message without events, `ended` for a cancellation, and `broken`. */
+/**
+ * `seen` grows: the key of each event, `progress` for a message without events, `ended` for a
+ * cancellation, and `broken`.
+ */
 function openWatch(address: string, keys: Partial<WatchCreateRequest>, token = '') {
   const client = new Client(address, credentials.createInsecure(), {
     'grpc.max_receive_message_length': -1,
@@ -395,7 +398,8 @@ describe('a proxy', () =>
       await post('auth/user/changepw', { name: 'app', password: 'other' }, root);
       for (const to of etcd.addresses) await post('kv/range', { key: btoa('a') }, root, to);
       expect(await watch(address, { key }, token)).toEqual(['ended']);
-      // Clients log in and resume after a broken stream, but not after a cancellation. A restarted member forgets tokens.
+      // Clients log in and resume after a broken stream, but not after a cancellation.
+      // A restarted member forgets tokens.
       const [follower = 0] = proxy.view().readers;
       await etcd.member(follower - 1).kill();
       await until('the follower is lost', () => !proxy.view().readers.includes(follower));
@@ -430,7 +434,8 @@ describe('a proxy', () =>
         // Each watch gets 20 MB, and the proxy has at most 120 MiB for its clients.
         const count = IS_FULL_SIZE ? 20 : 7;
         const watches = Array.from({ length: count }, () => openWatch(address, all).seen);
-        // Even the creation of a watch waits for memory. A slow host may need minutes, so only a standstill is a failure.
+        // Even the creation of a watch waits for memory. A slow host may need minutes, so only a
+        // standstill is a failure.
         while (watches.some(({ length }) => length < keys.length)) {
           const received = watches.flat();
           expect(received.filter((key) => !keys.includes(key))).toEqual([]);

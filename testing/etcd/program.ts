@@ -28,7 +28,10 @@ export const KEYS = ['\0', 'a', 'a\0', 'ab', 'b', 'b\xff', 'c', '\xff'] as const
 /** The largest id of a lease that a program names, besides `EXTREMES`. Other ids are chosen by the server. */
 export const LEASE_MAX = 9;
 
-/** Numbers at the limits of 64 bits, and of JavaScript. As text they are exact, and do not count from the start of the program. */
+/**
+ * Numbers at the limits of 64 bits, and of JavaScript. As text they are exact, and do not count from the
+ * start of the program.
+ */
 export const EXTREMES = [
   '-9223372036854775808',
   '-9007199254740993',

@@ -1,4 +1,7 @@
-/** A TCP relay in front of one address. A test uses it to cut or slow down a single route, or to give a client another address. */
+/**
+ * A TCP relay in front of one address. A test uses it to cut or slow down a single route, or to give a
+ * client another address.
+ */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { pipeline, Transform } from 'node:stream';

@@ -23,7 +23,10 @@ const OLDER = new RegExp(`^(${KINDS.join('|')})$`);
 /** The first release that answers as the newest. */
 const SINCE = [3, 7] as const;
 
-/** `version`: of the etcd to compare with. Older releases let users without rights change the state, for example compact. */
+/**
+ * `version`: of the etcd to compare with. Older releases let users without rights change the state,
+ * for example compact.
+ */
 export function isNewest(version: string): boolean {
   const [major = 0, minor = 0] = version.split('.').map(Number);
   return major > SINCE[0] || (major === SINCE[0] && minor >= SINCE[1]);

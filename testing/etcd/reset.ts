@@ -16,8 +16,8 @@ interface Leases {
 }
 
 /**
- * Removes all keys, leases, old revisions, users and roles. If authentication is enabled, root must have `PASSWORD`. Returns by how much
- * the revision is higher than that of a new server.
+ * Removes all keys, leases, old revisions, users and roles. If authentication is enabled, root must have `PASSWORD`.
+ * Returns by how much the revision is higher than that of a new server.
  */
 export async function reset(connection: Connection): Promise<number> {
   await removeUsers(connection);

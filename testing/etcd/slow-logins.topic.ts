@@ -11,7 +11,10 @@ import { Connection } from './connection.js';
 const LOGIN_MS = 2_500;
 const CLIENT = { name: 'client', password: 'secret' };
 
-/** Passes all calls on to a member, and each login late, after adding it to `logins`. A real bcrypt cost would keep the processor busy. */
+/**
+ * Passes all calls on to a member, and each login late, after adding it to `logins`.
+ * A real bcrypt cost would keep the processor busy.
+ */
 async function delayLogins(member: string, logins: string[]): Promise<string> {
   const onward = connect(`http://${member}`).on('error', () => undefined);
   const server = createServer().on('stream', (stream, headers) => {

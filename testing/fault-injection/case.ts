@@ -7,7 +7,10 @@ export const SYSTEMS = ['relevo', 'over-etcd', 'etcd'] as const;
 
 export type Settings = Readonly<Record<string, string>>;
 
-/** `Fault` and `Check`: the names that exist. Faults and checks themselves use a case, so this file can't import their lists. */
+/**
+ * `Fault` and `Check`: the names that exist. Faults and checks themselves use a case, so this file
+ * can't import their lists.
+ */
 export interface Case<Fault extends string = string, Check extends string = string> {
   readonly about: string;
 
@@ -42,7 +45,9 @@ export interface Case<Fault extends string = string, Check extends string = stri
   /** These occur in turn before the random faults. */
   readonly firstFaults: readonly Fault[];
   readonly faults: readonly Fault[];
-  /** 0: the faults occur one after the other, `runs` times. Otherwise this many occur at once, at random, for `seconds`. */
+  /**
+   * 0: the faults occur one after the other, `runs` times. Otherwise this many occur at once, at random, for `seconds`.
+   */
   readonly lanes: number;
   /** Random faults continue after `seconds` until each has occurred. */
   readonly needsEveryFault: boolean;

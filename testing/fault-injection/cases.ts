@@ -289,8 +289,8 @@ export const CASES = {
 } as const satisfies Record<string, Row>;
 
 /**
- * Adapts a case to its system. Our client works only with our nodes, so etcd's client replaces it. etcd alone is there for
- * comparison: it has no proxies, and its failed calls are only counted.
+ * Adapts a case to its system. Our client works only with our nodes, so etcd's client replaces it.
+ * etcd alone is there for comparison: it has no proxies, and its failed calls are only counted.
  */
 export function adaptedToSystem(row: Row): Row {
   if (row.system === 'relevo') return row;

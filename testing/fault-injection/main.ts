@@ -1,4 +1,7 @@
-/** `npm run proof -- faults CASE`: runs one row of `cases.ts`. Exit status 0: passed; 1: failed; 77: this machine can't run it. */
+/**
+ * `npm run proof -- faults CASE`: runs one row of `cases.ts`. Exit status 0: passed; 1: failed; 77:
+ * this machine can't run it.
+ */
 import process from 'node:process';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { GO_FOR_HARNESS } from '../etcd/clients/clients.js';

@@ -35,7 +35,10 @@ function allocated(): number {
   return heap + external;
 }
 
-/** Rejects with a shrunk input and the command that finds it again. Also rejects if the target accepts all inputs, or refuses all. */
+/**
+ * Rejects with a shrunk input and the command that finds it again. Also rejects if the target accepts all
+ * inputs, or refuses all.
+ */
 export async function assertProperties(
   target: Target<unknown>,
   timeoutMs = TIMEOUT_MS,

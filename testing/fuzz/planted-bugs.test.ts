@@ -1,4 +1,6 @@
-/** Each property can fail: the fuzzer finds a planted bug, shrinks its input, and prints the command that replays it. */
+/**
+ * Each property can fail: the fuzzer finds a planted bug, shrinks its input, and prints the command that replays it.
+ */
 import fc from 'fast-check';
 import { SECRET } from '../attacker/inputs/hostile.js';
 import { SEED } from '../jest/seed.js';

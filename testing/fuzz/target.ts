@@ -56,7 +56,10 @@ export function unlessRefused<Result>(work: () => Result, ...classes: ErrorClass
 /** The characters that control a terminal: C0 except the line feed, DEL, and C1. */
 const CONTROL = /[\0-\t\v-\x1f\x7f-\x9f]/;
 
-/** Messages may name keys, users, roles, purposes, directories and clusters, and a mutation may have moved the marker into such a name. */
+/**
+ * Messages may name keys, users, roles, purposes, directories and clusters, and a mutation may have moved the
+ * marker into such a name.
+ */
 const NAMED =
   /\b(?:key|user|role|purpose)(?: "(?:[^"\\]|\\.)*"(?:, not)?)+|\b(?:store|cluster) [\p{L}\p{N}._-]+/gu;
 

@@ -1,6 +1,9 @@
 /** Tests that need more than Node. */
 
-/** Returns `describe`. If this machine lacks `what`, the tests of the block are skipped with a warning. In CI the run then fails. */
+/**
+ * Returns `describe`. If this machine lacks `what`, the tests of the block are skipped with a warning.
+ * In CI the run then fails.
+ */
 export function needs(what: string, isThere: boolean): (title: string, body: () => void) => void {
   if (isThere) return describe;
   return (title, body) => {

@@ -1,6 +1,6 @@
 /**
- * The size of tests that try many inputs. `TEST_SIZE` multiplies it. The default is 0.05, or 0.2 if long files run (jest.config.js).
- * CI has 0.2 for the short files and 1 for the long ones. `npm run proof` has 3.
+ * The size of tests that try many inputs. `TEST_SIZE` multiplies it. The default is 0.05, or 0.2 if long files
+ * run (jest.config.js). CI has 0.2 for the short files and 1 for the long ones. `npm run proof` has 3.
  */
 
 // The dashboard's tests use this file too, and have no types of Node.

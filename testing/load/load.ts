@@ -1,7 +1,7 @@
 /**
- * A load of callers that write and read continuously, and record the results. Each put uses a new key, so the key's
- * version shows whether the put was applied more than once. Counters are incremented by transactions, so their value shows
- * how many increments were applied.
+ * A load of callers that write and read continuously, and record the results. Each put uses a new key,
+ * so the key's version shows whether the put was applied more than once. Counters are incremented by transactions,
+ * so their value shows how many increments were applied.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { RelevoError, type RelevoClient } from '#services/client/index.js';

@@ -1,9 +1,14 @@
-/** Each wrong rule of simulator/mutants is found by the checker that it names. A test that finds nothing may be blind. */
+/**
+ * Each wrong rule of simulator/mutants is found by the checker that it names. A test that finds nothing may be blind.
+ */
 import type { Mutant } from '#simulator/mutants/bug.js';
 import { MUTANTS } from '#simulator/mutants/bugs/index.js';
 import { attempt, type Attempt } from './checkers.js';
 
-/** Each bug shows in one of ten seeds or more. So a change that only gives the seeds other runs does not reach this limit. */
+/**
+ * Each bug shows in one of ten seeds or more. So a change that only gives the seeds other runs does
+ * not reach this limit.
+ */
 const SEEDS_MAX = 150;
 
 /** Returns the first attempt that shows the symptom. */

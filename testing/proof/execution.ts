@@ -45,7 +45,10 @@ const PART_NOT_RUN = /^.*\bNOT RUN\b.*/m;
 /** How long a stage may clean up after SIGTERM. */
 const GRACE_MS = 10_000;
 
-/** Linux may share the processors between sessions first, so the session must yield too. Other systems have only `renice`. */
+/**
+ * Linux may share the processors between sessions first, so the session must yield too.
+ * Other systems have only `renice`.
+ */
 const YIELD =
   '{ renice 19 -p $$; chrt --idle -p 0 $$; echo 19 >/proc/self/autogroup; } >/dev/null 2>&1';
 

@@ -1,6 +1,7 @@
 /**
- * Runs the stages of the proof or of CI, also those after one that failed. The last line is `N passed, N failed`. Exit status 1 if a stage
- * failed, and 77 if this machine could run none. With `CI=true`, a stage that did not run has failed.
+ * Runs the stages of the proof or of CI, also those after one that failed. The last line is `N passed, N failed`.
+ * Exit status 1 if a stage failed, and 77 if this machine could run none. With `CI=true`, a stage that
+ * did not run has failed.
  */
 import { randomInt } from 'node:crypto';
 import { mkdirSync, mkdtempSync } from 'node:fs';

@@ -1,13 +1,13 @@
 /**
- * The stages of CI and of the proof. Each Jest file runs in CI. A program runs there only if it earns its minutes, so a new stage of CI
- * must replace an old one. docs/testing.md has their times.
+ * The stages of CI and of the proof. Each Jest file runs in CI. A program runs there only if it earns its minutes,
+ * so a new stage of CI must replace an old one. docs/testing.md has their times.
  */
 
 export interface Stage {
   readonly name: string;
   /**
-   * A line for bash. It exits with 0 (passed), 77 (this machine lacks something) or another status (failed). It can use `$SEED`, which is
-   * new in each run, and `$REPORT`, a file for the JSON report of Jest.
+   * A line for bash. It exits with 0 (passed), 77 (this machine lacks something) or another status (failed).
+   * It can use `$SEED`, which is new in each run, and `$REPORT`, a file for the JSON report of Jest.
    */
   readonly command: string;
 }
@@ -67,7 +67,10 @@ function needing(tool: string, { name, command }: Stage): Stage {
   return { name, command: `${check}; ${command}` };
 }
 
-/** For `.ci/run`. The seeds are fixed and the load is light, so that a stage fails because of a change, and not because of the day. */
+/**
+ * For `.ci/run`. The seeds are fixed and the load is light, so that a stage fails because of a change,
+ * and not because of the day.
+ */
 export const CI: Plan = {
   foreground: [
     jest('test', 'TEST_SIZE=0.2', ''),
@@ -174,7 +177,9 @@ const INSTALLATION = [
   stage('arm', `${CONTAINERS} --arm`),
 ];
 
-/** For `npm run proof`, before a release. It is sized for about two hours on two cores, and tries new seeds in each run. */
+/**
+ * For `npm run proof`, before a release. It is sized for about two hours on two cores, and tries new seeds in each run.
+ */
 export const PROOF: Plan = {
   foreground: [
     jest('test', FULL_SIZE, ''),

@@ -1,7 +1,10 @@
 /** The text at the end of a proof: where the time went, what failed, and the count. */
 import type { Counts, Result } from './execution.js';
 
-/** The last lines of the failed stages are printed again at the end. Together they have this many, because CI may show only 22. */
+/**
+ * The last lines of the failed stages are printed again at the end. Together they have this many,
+ * because CI may show only 22.
+ */
 const LINES_AGAIN = 19;
 const LINES_AGAIN_MIN = 3;
 const SLOWEST_FILES = 10;

@@ -1,6 +1,6 @@
 /**
- * The dashboard and the playground run in browsers, so their bundles must not use Node, and must be small. The limits are here and not in
- * the build, so that a student who adds code still gets a cluster from `npm start`.
+ * The dashboard and the playground run in browsers, so their bundles must not use Node, and must be small.
+ * The limits are here and not in the build, so that a student who adds code still gets a cluster from `npm start`.
  */
 import { build } from 'esbuild';
 import { readdirSync, readFileSync } from 'node:fs';

@@ -8,8 +8,8 @@ const PROGRAM =
   /^(?:\w+=\S+ )*(?:(?:\.\/)?relevo(?:-\w+)?|np[mx]|node|sudo|ssh|scp|aws|docker|etcd[cu]tl|curl|git|grep|export|openssl|systemctl|sha256sum|kill -\d) /;
 
 /**
- * Each block for a shell, and each line of other code that begins with a known program. A block that begins with `#!` is
- * a file, which nobody pastes into a shell.
+ * Each block for a shell, and each line of other code that begins with a known program.
+ * A block that begins with `#!` is a file, which nobody pastes into a shell.
  */
 function commandsOf(page: string): string[] {
   const inBlocks = [...page.matchAll(BLOCK)].flatMap(([, language = '', code = '']) => {
@@ -51,7 +51,10 @@ function problemsInBashOrZsh(command: string): string[] {
   ].map(([problem]) => problem);
 }
 
-/** Allows only plain words, after a program that Windows has too. PowerShell can swallow a `--` without quotes, which matters if an option follows. */
+/**
+ * Allows only plain words, after a program that Windows has too. PowerShell can swallow a `--` without quotes,
+ * which matters if an option follows.
+ */
 function worksOnWindows(line: string): boolean {
   return /^(?:np[mx]|node|docker|etcdctl|git|relevo)(?: (?:"--"|--(?!.* -)|--\w[\w-]*|\w[\w./:-]*))*$/.test(
     line,

@@ -1,4 +1,7 @@
-/** Messages, scripts, alerts and comments name only pages and headings that exist. remark checks the links between pages. */
+/**
+ * Messages, scripts, alerts and comments name only pages and headings that exist.
+ * remark checks the links between pages.
+ */
 import { repositoryFiles, textOf } from './tree.js';
 
 const REFERENCE = /(?<![\w/])docs\/[\w/-]+\.md(?:#[\w-]+)?/g;

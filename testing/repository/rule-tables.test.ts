@@ -1,4 +1,6 @@
-/** Only tests and exercises can replace rules. They pass a table of their own, and cannot change the one of production. */
+/**
+ * Only tests and exercises can replace rules. They pass a table of their own, and cannot change the one of production.
+ */
 import { productionRules } from '#core/kv/index.js';
 import { RULES } from '#core/raft/index.js';
 import { RULES as STORAGE_RULES } from '#core/storage/index.js';

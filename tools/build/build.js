@@ -15,7 +15,8 @@ const PROGRAMS = [
 
 /** Brings dist/ up to date. `withTypes` adds the library's types, which need TypeScript. */
 export async function buildAll({ withTypes }) {
-  // esbuild is a Go program. It runs only for seconds, so it need not collect garbage before it has used this much memory.
+  // esbuild is a Go program. It runs only for seconds, so it need not collect garbage before it has
+  // used this much memory.
   Object.assign(process.env, { GOGC: 'off', GOMEMLIMIT: '400MiB' });
   const output = new Output();
 

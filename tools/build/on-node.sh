@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# on-node.sh NODE NPM COMMAND...: runs the command with these releases of Node and npm first on the PATH. Clusters start their
-# processes with the Node of the program that starts them, so these use it too. Exit status 77 if npm can't get the releases.
+# on-node.sh NODE NPM COMMAND...: runs the command with these releases of Node and npm first on the PATH.
+# Clusters start their processes with the Node of the program that starts them, so these use it too.
+# Exit status 77 if npm can't get the releases.
 set -euo pipefail
 
 # The package has the program itself.

@@ -1,4 +1,5 @@
-// Updates dist/ in place, because a cluster may be running from it. A file is built again only if it is missing, or an input has changed.
+// Updates dist/ in place, because a cluster may be running from it. A file is built again only if it is missing,
+// or an input has changed.
 import { build } from 'esbuild';
 import {
   existsSync,
@@ -77,7 +78,10 @@ export class Output {
     return this.step(JSON.stringify(options), () => this.#esbuild(options));
   }
 
-  /** Calls `make`, unless its last result is still valid. `make` returns the paths { inputs, outputs }. Returns the outputs. */
+  /**
+   * Calls `make`, unless its last result is still valid. `make` returns the paths { inputs, outputs }.
+   * Returns the outputs.
+   */
   async step(name, make) {
     const { outputs } = (this.#steps[name] = this.#valid[name] ?? (await make()));
     for (const file of outputs) this.#kept.add(file);

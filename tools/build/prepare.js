@@ -1,4 +1,5 @@
-// npm runs this as `prepare`: in a clone that a project links to, in a clone that it is about to copy, and after `npm ci` in a clone.
+// npm runs this as `prepare`: in a clone that a project links to, in a clone that it is about to copy,
+// and after `npm ci` in a clone.
 import { spawnSync } from 'node:child_process';
 import { realpathSync } from 'node:fs';
 import { isAbsolute } from 'node:path';

@@ -1,5 +1,5 @@
-// `node tools/build/record-terminals.js` makes docs/pictures/terminals.svg from a real run: five terminals, and a leader that is
-// killed. It needs a build, tmux, and the default ports.
+// `node tools/build/record-terminals.js` makes docs/pictures/terminals.svg from a real run: five terminals,
+// and a leader that is killed. It needs a build, tmux, and the default ports.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

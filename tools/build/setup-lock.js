@@ -7,8 +7,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const FOLDER = 'node_modules/.relevo-setup';
 
 /**
- * Runs `work` while no other process in this folder does. Each process writes a file with its id as the name, and then looks for the
- * files of others. Of two that do so, at least one sees the other, and tries again later. A file of a dead process does not count.
+ * Runs `work` while no other process in this folder does. Each process writes a file with its id as the name,
+ * and then looks for the files of others. Of two that do so, at least one sees the other, and tries again later.
+ * A file of a dead process does not count.
  */
 export async function alone(work) {
   const own = join(FOLDER, String(process.pid));

@@ -1,7 +1,8 @@
-// `prestart`, `pretest` and their like: makes a command work as the first one in a fresh download. It installs missing packages, and
-// builds if a source has changed (unless `--no-build`). `--dev` adds the devDependencies, and the generated code that tests import.
-// `--types` adds the library's types, and the packages that make them. `--repair` also builds files that are missing from dist/.
-// Node 12, which Ubuntu 22.04 has, must be able to parse this file: it may use no `await` at the top level, `?.` or `??`.
+// `prestart`, `pretest` and their like: makes a command work as the first one in a fresh download.
+// It installs missing packages, and builds if a source has changed (unless `--no-build`).
+// `--dev` adds the devDependencies, and the generated code that tests import. `--types` adds the library's types,
+// and the packages that make them. `--repair` also builds files that are missing from dist/. Node 12,
+// which Ubuntu 22.04 has, must be able to parse this file: it may use no `await` at the top level, `?.` or `??`.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -95,8 +96,9 @@ function install() {
   writeFileSync(UNFINISHED, '');
   // After Ctrl+C, npm undoes its changes. This process must keep the lock until then.
   for (const signal of ['SIGINT', 'SIGHUP']) process.on(signal, () => process.exit(1));
-  // `npm ci` would first delete the packages under services that are running. `--no-save` also respects the lock file, and does not
-  // change it. No package needs its install script, and only the linters need a newer Node than Relevo does.
+  // `npm ci` would first delete the packages under services that are running. `--no-save` also respects the lock file,
+  // and does not change it. No package needs its install script, and only the linters need a newer
+  // Node than Relevo does.
   const words = [
     'install',
     withDev ? '--include=dev' : '--omit=dev',

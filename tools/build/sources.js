@@ -17,7 +17,9 @@ const folders = [
 /** Other inputs of the page: its sources and the lessons. */
 const dashboardInputs = ['dashboard', 'simulator/scenarios'];
 
-/** After a change to such a file, everything is built again. The bundles contain packages, so the lock file counts too. */
+/**
+ * After a change to such a file, everything is built again. The bundles contain packages, so the lock file counts too.
+ */
 export function isBuildSetting(file) {
   return /^tools\/(build|package)\/|^dashboard\/build\.js$|(package|package-lock|tsconfig)\.json$/.test(
     file,

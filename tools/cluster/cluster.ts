@@ -317,7 +317,8 @@ export class Cluster {
   }
 
   /**
-   * Calls `listener` with a message when a process ends unexpectedly. Returns a function that unsubscribes the listener.
+   * Calls `listener` with a message when a process ends unexpectedly. Returns a function that
+   * unsubscribes the listener.
    */
   onDeath(listener: (text: string) => void): () => void {
     this.#deathListeners.add(listener);
@@ -335,9 +336,9 @@ export class Cluster {
   }
 
   /**
-   * Stops all processes in stages. The proxies stop first: they accept no more requests, and finish the pending requests
-   * while the nodes still serve. The leader stops last. Otherwise it would transfer its leadership to a follower that
-   * is about to stop.
+   * Stops all processes in stages. The proxies stop first: they accept no more requests,
+   * and finish the pending requests while the nodes still serve. The leader stops last.
+   * Otherwise it would transfer its leadership to a follower that is about to stop.
    */
   async stopAll(): Promise<void> {
     const leader = await this.#leaderIfKnown();

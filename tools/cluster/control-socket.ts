@@ -2,7 +2,8 @@
  * Lets the dashboard control the processes, through the proxy. It is an HTTP server on a socket that only this user can
  * open. `GET /processes` returns their states. `POST /act` with `{"type":"kill","node":6787}` acts on one process, and
  * with `{"type":"add-node","node":0}` starts one more node.
- * `GET /files/6787/` lists the data files of a node that can't answer itself, and `GET /files/6787/NAME` returns one file.
+ * `GET /files/6787/` lists the data files of a node that can't answer itself,
+ * and `GET /files/6787/NAME` returns one file.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -13,8 +13,8 @@ const REPORT_TIMEOUT_MS = 2_000;
 export const cutOffFrom = new WeakMap<ClusterNode, Set<ClusterNode>>();
 
 /**
- * Returns each link that is cut in at least one direction. It asks the nodes, because the dashboard cuts and heals links too.
- * If a node is paused, or needs a login, the notes of the prompt count instead.
+ * Returns each link that is cut in at least one direction. It asks the nodes, because the dashboard cuts and heals
+ * links too. If a node is paused, or needs a login, the notes of the prompt count instead.
  */
 export async function readCuts({ nodes, tlsDirectory: directory }: Cluster): Promise<Cut[]> {
   const alive = nodes.filter(({ process }) => process.state !== 'stopped');

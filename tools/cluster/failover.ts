@@ -235,9 +235,9 @@ function findElectionTime(log: LogReader | undefined, wonTerm: number): number |
 }
 
 /**
- * Returns when a write was acknowledged; null if `signal` was aborted first. The write deletes a key that never exists,
- * so the write goes through the log but changes nothing. The loop is needed because an election may take longer than the
- * proxy keeps a write in its queue.
+ * Returns when a write was acknowledged; null if `signal` was aborted first.
+ * The write deletes a key that never exists, so the write goes through the log but changes nothing.
+ * The loop is needed because an election may take longer than the proxy keeps a write in its queue.
  */
 async function waitForFirstWrite(measurement: Measurement): Promise<number | null> {
   const { client, deadlineMs, signal } = measurement;

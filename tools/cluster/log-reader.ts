@@ -1,6 +1,6 @@
 /**
- * Reads and rotates the log files of the cluster's processes, which have one JSON object in each line. The tools use the
- * logs to time an election, and to explain why a process has ended.
+ * Reads and rotates the log files of the cluster's processes, which have one JSON object in each line.
+ * The tools use the logs to time an election, and to explain why a process has ended.
  */
 import { closeSync, copyFileSync, openSync, readSync, statSync, truncateSync } from 'node:fs';
 

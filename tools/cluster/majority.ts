@@ -9,7 +9,9 @@ interface Node {
   readonly process: { readonly state: ProcessState };
 }
 
-/** Returns those of the `running` nodes that can have a leader. A leader needs links to a majority of all `total` nodes. */
+/**
+ * Returns those of the `running` nodes that can have a leader. A leader needs links to a majority of all `total` nodes.
+ */
 export function findMajority(
   running: readonly string[],
   total: number,

@@ -15,8 +15,8 @@ const CHANGE_TIMEOUT_MS = 5_000;
 const NODE_TIMEOUT_MS = 120_000;
 
 /**
- * Starts one more node, and adds it as a learner: it gets the log and answers reads, but does not vote. Returns its name.
- * Call `promote` next.
+ * Starts one more node, and adds it as a learner: it gets the log and answers reads, but does not vote.
+ * Returns its name. Call `promote` next.
  */
 export async function addMember(cluster: Cluster): Promise<string> {
   const { nextId } = await cluster.admin.members(CHANGE_TIMEOUT_MS);

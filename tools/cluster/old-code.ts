@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * Returns a warning if a source has changed since the last complete build, and otherwise null. The installed package has no stamp,
- * and never gets a warning.
+ * Returns a warning if a source has changed since the last complete build, and otherwise null.
+ * The installed package has no stamp, and never gets a warning.
  * @param built The folder dist/. Its stamp has the SHA-256 of each source (tools/build/sources.js).
  */
 export function describeOldCode(built: string): string | null {

@@ -4,7 +4,10 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { IS_PACKAGED } from '#runtime/text/command-names.js';
 
-/** Returns the folder with the compiled code: the installed package, or dist/, also if this code runs from its TypeScript source. */
+/**
+ * Returns the folder with the compiled code: the installed package, or dist/, also if this code runs from
+ * its TypeScript source.
+ */
 export function builtFolder(): string {
   const above = join(dirname(fileURLToPath(import.meta.url)), '../..');
   const built = join(above, 'dist');

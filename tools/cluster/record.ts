@@ -92,8 +92,8 @@ export function newRecord(
 }
 
 /**
- * Removes what a cluster created in the directory, and nothing else. Returns whether there was anything. Throws if one of
- * its nodes may still run, because that node would write into the new data.
+ * Removes what a cluster created in the directory, and nothing else. Returns whether there was anything.
+ * Throws if one of its nodes may still run, because that node would write into the new data.
  */
 export async function wipe(dataDirectory: string): Promise<boolean> {
   const record = readRecord(dataDirectory);

@@ -124,7 +124,10 @@ export function describeRejoin(name: string, cluster: Cluster, result: RejoinRes
   }
 }
 
-/** Looks for a failure in the states of the processes and in the node's new log lines. Returns null if there is none so far. */
+/**
+ * Looks for a failure in the states of the processes and in the node's new log lines.
+ * Returns null if there is none so far.
+ */
 function detectFailure(
   cluster: Cluster,
   node: ClusterNode,

@@ -21,8 +21,8 @@ export interface TestClusterOptions {
 }
 
 /**
- * Nodes and one proxy, as real processes. A `name` is one of `nodes`, or `proxy`. Without a `name`, a method applies to the
- * leader. Each action resolves with the name of its process, and rejects with an `Error` that says what to do.
+ * Nodes and one proxy, as real processes. A `name` is one of `nodes`, or `proxy`. Without a `name`, a method applies to
+ * the leader. Each action resolves with the name of its process, and rejects with an `Error` that says what to do.
  */
 export interface TestCluster extends AsyncDisposable {
   /** The address of the proxy, `127.0.0.1:PORT`, for `Relevo.connect` or any client of etcd. It never changes. */
@@ -91,7 +91,10 @@ export async function startCluster(options: TestClusterOptions = {}): Promise<Te
   }
 }
 
-/** The connection to the supervisor. It keeps this process alive only during a call, so a forgotten `stop` blocks nothing. */
+/**
+ * The connection to the supervisor. It keeps this process alive only during a call, so a forgotten
+ * `stop` blocks nothing.
+ */
 class Supervisor {
   readonly #child: ChildProcess;
   readonly #exited: Promise<void>;

@@ -1,4 +1,7 @@
-/** Grades the result of `compileExercise`: on many inputs, and in simulated clusters. Code that cannot answer causes an ExerciseError. */
+/**
+ * Grades the result of `compileExercise`: on many inputs, and in simulated clusters.
+ * Code that cannot answer causes an ExerciseError.
+ */
 import type { Answer, Ask, ExerciseName } from '#simulator/exercises/catalogue.js';
 import { TRIALS, type Mistake } from '#simulator/exercises/inputs/index.js';
 import { judge, type CounterExample } from '#simulator/exercises/judge.js';
@@ -38,7 +41,8 @@ export function findMistake(name: ExerciseName, code: string): Mistake | null {
       return null;
     });
     if (failed === null) continue;
-    // If earlier calls caused the mistake, its input would only confuse. A fresh copy then answers differently, and this throws.
+    // If earlier calls caused the mistake, its input would only confuse. A fresh copy then answers
+    // differently, and this throws.
     failed.trial(requireSameAnswers(name, loadExercise(name, code).ask, answers));
     return failed.mistake;
   }

@@ -44,7 +44,10 @@ export function exerciseFile(name: ExerciseName): string {
   return fileURLToPath(new URL(`${root}/exercises/${name}.ts`, import.meta.url));
 }
 
-/** Returns the file as JavaScript, without running it. Throws an ExerciseError if it is unreadable or has a syntax error. */
+/**
+ * Returns the file as JavaScript, without running it. Throws an ExerciseError if it is unreadable
+ * or has a syntax error.
+ */
 export function compileExercise(file: string): string {
   try {
     return transformSync(readTextFile(file), {
@@ -65,7 +68,10 @@ export function compileExercise(file: string): string {
 interface StudentRule {
   /** The argument for `EXERCISES[name].rules`. */
   readonly ask: Ask;
-  /** All calls of `ask` in `work` share one time limit. That is much faster, because Node starts a thread for each limit. */
+  /**
+   * All calls of `ask` in `work` share one time limit. That is much faster, because Node starts a
+   * thread for each limit.
+   */
   readonly withTimeLimit: <Result>(work: () => Result) => Result;
 }
 

@@ -12,7 +12,10 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 
 const STANDALONE = fileURLToPath(new URL('../../../dashboard/standalone.js', import.meta.url));
 
-/** Returns the URL of the file. Its name depends on the lesson, so that the results of a class do not replace each other. */
+/**
+ * Returns the URL of the file. Its name depends on the lesson, so that the results of a class do
+ * not replace each other.
+ */
 export function writePage(directory: string, name: string, lesson: string): string {
   const hash = createHash('sha256').update(lesson).digest('hex').slice(0, 8);
   const file = join(directory, `${name}-${hash}.html`);

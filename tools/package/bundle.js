@@ -42,7 +42,10 @@ const OPTIONS = {
   logLevel: 'error',
 };
 
-/** An `import` of node:http runs all its getters, which load Node's WebSocket client. `require` does not, and saves 6 MiB. */
+/**
+ * An `import` of node:http runs all its getters, which load Node's WebSocket client.
+ * `require` does not, and saves 6 MiB.
+ */
 const REQUIRE_HTTP = {
   name: 'require-http',
   setup({ onResolve, onLoad }) {
@@ -61,7 +64,8 @@ export const PROGRAM_OPTIONS = {
   splitting: true,
   format: 'esm',
   banner: { js: COMMONJS },
-  // A process keeps its source in memory, with two bytes for each character if one comment is not Latin-1. The names stay, for stacks.
+  // A process keeps its source in memory, with two bytes for each character if one comment is not Latin-1.
+  // The names stay, for stacks.
   minifyWhitespace: true,
   lineLimit: 120,
   plugins: [REQUIRE_HTTP],
@@ -73,7 +77,10 @@ export const BUNDLED_PROTOS = [
   ['node_modules/@grpc/reflection/build/proto/grpc', 'proto/grpc'],
 ];
 
-/** The dependencies of the package. The library shares grpc-js with its application. It has copies of the few other files that it needs. */
+/**
+ * The dependencies of the package. The library shares grpc-js with its application.
+ * It has copies of the few other files that it needs.
+ */
 export const LIBRARY_IMPORTS = ['@grpc/grpc-js'];
 
 const LIBRARY_OPTIONS = {
@@ -140,7 +147,9 @@ export async function bundlePackage() {
   ];
 }
 
-/** The current commit, with a + if files were changed since; empty outside a repository, unless RELEVO_COMMIT names it. */
+/**
+ * The current commit, with a + if files were changed since; empty outside a repository, unless RELEVO_COMMIT names it.
+ */
 export function commit() {
   if (process.env.RELEVO_COMMIT !== undefined) return process.env.RELEVO_COMMIT;
   const git = (...words) => spawnSync('git', words, { encoding: 'utf8' });

@@ -1,5 +1,5 @@
-// Starts a service for the commands `relevo-node` and `relevo-proxy`. A `#!` line can't pass a flag to Node on every system, so
-// the process replaces itself, and keeps its id. runtime/lifecycle/young-generation.ts explains the flag.
+// Starts a service for the commands `relevo-node` and `relevo-proxy`. A `#!` line can't pass a flag to Node on every
+// system, so the process replaces itself, and keeps its id. runtime/lifecycle/young-generation.ts explains the flag.
 import process from 'node:process';
 
 export async function launch(bundle) {

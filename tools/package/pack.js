@@ -1,6 +1,6 @@
-// `npm run package`: makes the npm package, with library, types, command, servers, dashboard, and the scripts for hosts.
-// The programs are bundles, so a host only unpacks them, and an application installs only what the library imports.
-// The same commit, Node and npm give the same bytes. A ZIP lacks the commit's id.
+// `npm run package`: makes the npm package, with library, types, command, servers, dashboard,
+// and the scripts for hosts. The programs are bundles, so a host only unpacks them, and an application installs only
+// what the library imports. The same commit, Node and npm give the same bytes. A ZIP lacks the commit's id.
 import { execFileSync, execSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {

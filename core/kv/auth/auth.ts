@@ -79,7 +79,9 @@ export class Auth {
     this.#memoryOfTables = estimateTablesMemory(tables);
   }
 
-  /** Approximately how much memory the users, roles and logins take, in bytes. The value is the same on all replicas. */
+  /**
+   * Approximately how much memory the users, roles and logins take, in bytes. The value is the same on all replicas.
+   */
   get memory(): number {
     return this.#memoryOfTables + this.logins.memory;
   }
@@ -132,8 +134,9 @@ export class Auth {
   }
 
   /**
-   * Lists the users and roles that this user may see, sorted by name. `all` is true if the lists are complete: for root,
-   * and while authentication is disabled. Only then does `includeHashes` add the password hashes, which a backup needs.
+   * Lists the users and roles that this user may see, sorted by name. `all` is true if the lists are complete:
+   * for root, and while authentication is disabled. Only then does `includeHashes` add the password hashes,
+   * which a backup needs.
    */
   viewFor(user: string | undefined, includeHashes = false) {
     const { enabled, revision, users, roles } = this.tables;

@@ -36,7 +36,9 @@ export class ChangeLog {
   readonly #trees = new Map<number, KeyIndex>();
   readonly #revisions = new Column();
   readonly #subs = new Column();
-  /** The prefix sums of the sizes of the entries. The size of an entry is the number of bytes that its removal frees. */
+  /**
+   * The prefix sums of the sizes of the entries. The size of an entry is the number of bytes that its removal frees.
+   */
   readonly #byteSums = new Column();
   /**
    * The bytes that `trimNext` has freed before each entry. The last position of this column is the next entry to trim.

@@ -2,8 +2,9 @@
  * An item is one key with all its versions. `Keyspace` keeps the items in slabs (`slabs.ts`), outside the JavaScript
  * heap. A handle is the number of a block of memory there.
  *
- * Each version is one block: a header and the encoded pair. The handle of the newest version is the id of the item, so
- * a key with one version needs only one block. The latest deletion is only a field in that block. A deletion among the older versions is a tombstone: a pair with version
+ * Each version is one block: a header and the encoded pair. The handle of the newest version is the id of the item,
+ * so a key with one version needs only one block. The latest deletion is only a field in that block.
+ * A deletion among the older versions is a tombstone: a pair with version
  * 0. Each version also has a sub-revision (`HistoryPosition`), which only watches need.
  */
 import type { KeysOfItems } from './key-index.js';

@@ -147,7 +147,9 @@ export class Keyspace {
     return this.#changes.lastRevisionToFree(bytes, this.#compacted - 1);
   }
 
-  /** Returns the lowest revision whose compaction leaves at most `bytes` of history, or 0 if no compaction is needed. */
+  /**
+   * Returns the lowest revision whose compaction leaves at most `bytes` of history, or 0 if no compaction is needed.
+   */
   revisionLeaving(bytes: number): number {
     return Math.min(this.#revision, this.#changes.revisionLeaving(bytes));
   }

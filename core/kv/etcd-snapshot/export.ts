@@ -75,8 +75,8 @@ export interface DatabasePart {
 }
 
 /**
- * One download. The cursor needs 8 bytes per key and per deadline, and pins the history while it is open. The cursor closes itself at
- * the end.
+ * One download. The cursor needs 8 bytes per key and per deadline, and pins the history while it is open.
+ * The cursor closes itself at the end.
  */
 export class DatabaseCursor {
   /** A download can't resume on another node after a failover, because leases and users have no history. */

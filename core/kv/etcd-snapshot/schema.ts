@@ -1,6 +1,6 @@
 /**
- * What etcd 3.4 to 3.7 keep in their database, a bbolt file. A snapshot is that file, followed by its SHA-256. Source: etcd's
- * server/storage/schema and server/storage/mvcc. All numbers are big-endian.
+ * What etcd 3.4 to 3.7 keep in their database, a bbolt file. A snapshot is that file, followed by its SHA-256.
+ * Source: etcd's server/storage/schema and server/storage/mvcc. All numbers are big-endian.
  *
  *     key        revision -> KeyValue: each version of each key that no compaction has removed
  *     lease      id -> StoredLease

@@ -31,7 +31,10 @@ export function parseCompare(request: CompareRequest): Compare | Refused {
     : { key, end, result, target, number: request[TARGET_FIELDS[target]] ?? 0 };
 }
 
-/** Evaluates the compare of a single key without a store. `pair` is undefined if the key does not exist. An invalid compare fails. */
+/**
+ * Evaluates the compare of a single key without a store. `pair` is undefined if the key does not exist.
+ * An invalid compare fails.
+ */
 export function holdsFor(request: CompareRequest, pair: Pair | undefined): boolean {
   const compare = parseCompare(request);
   if ('code' in compare) return false;

@@ -73,8 +73,9 @@ const METHOD_BY_KIND = new Map<string, Method>(
 );
 
 /**
- * A node can't divide the work for one request, and 12,000 nested puts take long enough to cause an election. So a request
- * may have this many parts (`decode`), which is about 1,600 puts, or three full lists if MAX_TXN_OPS allows more.
+ * A node can't divide the work for one request, and 12,000 nested puts take long enough to cause an election.
+ * So a request may have this many parts (`decode`), which is about 1,600 puts, or three full lists if
+ * MAX_TXN_OPS allows more.
  */
 const PARTS_MIN = 16_384;
 const PARTS_PER_OPERATION = 3 * 16;

@@ -1,6 +1,7 @@
 /**
- * The write behind `Modify`, which etcd lacks. It sets a key or adds to its number, if some comparisons hold, and gives the key a
- * time to live in the same entry. Watches and the history see an ordinary put. `definition.ts` explains the parts of an operation.
+ * The write behind `Modify`, which etcd lacks. It sets a key or adds to its number, if some comparisons hold,
+ * and gives the key a time to live in the same entry. Watches and the history see an ordinary put.
+ * `definition.ts` explains the parts of an operation.
  *
  * The key's deadline is the time of the entry plus the time to live. See docs/decisions.md#counters-and-times-to-live.
  */
@@ -165,7 +166,10 @@ function write(
   return { kind: 'modify', revision, failedCompare: null, sum };
 }
 
-/** Returns the sum, or the refusal `wrong-value`. A missing key counts as 0. No message has the value, which may be a secret. */
+/**
+ * Returns the sum, or the refusal `wrong-value`. A missing key counts as 0. No message has the value,
+ * which may be a secret.
+ */
 export function addToCounter(
   key: ByteString,
   value: ByteString | undefined,

@@ -1,6 +1,6 @@
 /**
- * What every operation must do, checked for each method of the table with random requests. A new operation needs no edit
- * here.
+ * What every operation must do, checked for each method of the table with random requests.
+ * A new operation needs no edit here.
  */
 import fc from 'fast-check';
 import { ALL_METHODS, METHODS, type Method, type MethodName } from '../../api/methods.js';
@@ -60,7 +60,10 @@ const USERS: Readonly<Record<string, readonly Permission[]>> = {
 
 const NO_SESSION = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, timeMs: 1 } as const;
 
-/** Three keys, of which `c` has a lease; users with their own roles; authentication is on. Returns a maker of such states. */
+/**
+ * Three keys, of which `c` has a lease; users with their own roles; authentication is on.
+ * Returns a maker of such states.
+ */
 function world(values: readonly string[]): () => Driver {
   const driver = new Driver();
   const change = (details: Partial<AuthChange>): Applied => {

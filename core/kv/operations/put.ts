@@ -1,8 +1,9 @@
 /**
  * The write behind etcd's `Put` call. It sets the value of one key, alone or as a step of a transaction.
  *
- * The leader parses the request, and writes the put into the log as `"put":{"key":"a","value":"b"}`. When the entry is
- * committed, every node executes the put, and the leader responds. `definition.ts` explains each part of the definition.
+ * The leader parses the request, and writes the put into the log as `"put":{"key":"a","value":"b"}`.
+ * When the entry is committed, every node executes the put, and the leader responds.
+ * `definition.ts` explains each part of the definition.
  */
 import type { PutRequest } from '#proto/generated/messages.js';
 import { describeForAudit, describeKeys, describeValue } from '../text/descriptions.js';

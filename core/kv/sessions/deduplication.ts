@@ -67,7 +67,9 @@ export function applyPut(state: State, write: Write, put: Put, index: number): O
   return outcome;
 }
 
-/** Returns the answer to a write that must not be executed, such as a retry. Returns null for a new, permitted write. */
+/**
+ * Returns the answer to a write that must not be executed, such as a retry. Returns null for a new, permitted write.
+ */
 export function answerUnlessNew(state: State, write: Write): Outcome | null {
   const refused = checkPermission(write.operation, write.user, state);
   if (refused !== null) return answerForbiddenWrite(state, write, refused);
@@ -115,7 +117,8 @@ export function answerForbiddenWrite(state: State, write: Write, refused: Refuse
   // No earlier attempt of this write has succeeded, so the refusal is correct.
   if (earlierOutcome.kind === 'refused') return refused;
   // A user could forge the sequence number and checksum of a permitted write, so a user does not get the stored answer.
-  // A proxy never reuses a sequence number, and a session without an owner was opened while authentication was disabled.
+  // A proxy never reuses a sequence number, and a session without an owner was opened while
+  // authentication was disabled.
   return owner === undefined || owner === PROXY_OWNER ? earlierOutcome : unknownOutcome;
 }
 

@@ -31,7 +31,9 @@ import type { State } from '../state.js';
 /** Many keys produce no line. To stay short, a slice visits at most this many keys per requested line. */
 const VISITED_KEYS_PER_LINE = 8;
 
-/** The lines of one slice. A slice is full at `linesMax` lines, or after the line that reaches `charsMax` characters. */
+/**
+ * The lines of one slice. A slice is full at `linesMax` lines, or after the line that reaches `charsMax` characters.
+ */
 interface Slice {
   readonly lines: string[];
   readonly linesMax: number;
@@ -202,7 +204,9 @@ export class SnapshotCursor {
     return true;
   }
 
-  /** Adds the key's old versions, from the compacted revision to the snapshot's. Returns false if not all of them fit. */
+  /**
+   * Adds the key's old versions, from the compacted revision to the snapshot's. Returns false if not all of them fit.
+   */
   #addOldVersions(item: Item, slice: Slice): boolean {
     const last = item.findVersion(this.#head.revision);
     for (let position = this.#firstOldPosition(item); position <= last; position++) {

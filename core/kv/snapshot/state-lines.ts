@@ -140,9 +140,10 @@ function decodeLeaseField(json: JsonObject): LeaseId {
 }
 
 /**
- * A stored answer is a list: the sequence number, the checksum of the request, and then a revision ([12,7,40]), a
- * refusal ([13,7,"duplicate-key"]), or a revision with delete counts and compare results ([14,7,41,[3],[true]]).
- * After the revision, a grant has the id and the time to live of its lease ([15,7,41,99,60]), and an alarm or a `modify` one number.
+ * A stored answer is a list: the sequence number, the checksum of the request, and then a revision ([12,7,40]),
+ * a refusal ([13,7,"duplicate-key"]), or a revision with delete counts and compare results ([14,7,41,[3],[true]]).
+ * After the revision, a grant has the id and the time to live of its lease ([15,7,41,99,60]), and an alarm or a
+ * `modify` one number.
  */
 export function encodeSession(session: Session): string {
   const answers = [...session.answers].sort(([a], [b]) => a - b).map(encodeAnswer);

@@ -4,8 +4,8 @@
  *
  * `{"index":12,"term":2,"put":{"key":"a","value":"b"},"crc":"0a1b2c3d"}`
  *
- * `formatLines` writes the text, and `writeChecksums` adds the checksums. Each checksum also covers the checksum of the previous
- * entry, so the checksum is called the chain value. The chain reveals a missing, repeated or misplaced line.
+ * `formatLines` writes the text, and `writeChecksums` adds the checksums. Each checksum also covers the checksum of the
+ * previous entry, so the checksum is called the chain value. The chain reveals a missing, repeated or misplaced line.
  */
 import { copies } from '../../protobuf/index.js';
 import {

@@ -1,7 +1,8 @@
 /**
- * Reads lines that were evicted from memory back from their segment (file). The log may be half as large as the store, so
- * `LogCache` keeps only the end of the log. The older part is needed after a restart, and for a follower that is far
- * behind. These reads are synchronous: they are rare and short, and asynchronous reads would add a state to replication.
+ * Reads lines that were evicted from memory back from their segment (file).
+ * The log may be half as large as the store, so `LogCache` keeps only the end of the log.
+ * The older part is needed after a restart, and for a follower that is far behind. These reads are synchronous:
+ * they are rare and short, and asynchronous reads would add a state to replication.
  */
 import { copies } from '../../protobuf/index.js';
 import type { Piece, Segment } from './log-state.js';

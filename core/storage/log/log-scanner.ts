@@ -92,7 +92,9 @@ interface LazyReader {
   readonly isReadEarly: ((text: string) => boolean) | undefined;
 }
 
-/** Reads the files of a log one by one, in the order of their names. The scanner keeps only the entries of the files. */
+/**
+ * Reads the files of a log one by one, in the order of their names. The scanner keeps only the entries of the files.
+ */
 export class LogScanner {
   readonly #snapshot: ChainPosition | null;
   readonly #truncationFrom: number | null;
@@ -105,9 +107,9 @@ export class LogScanner {
   #evictedPieceCount = 0;
 
   /**
-   * `snapshot` is the position of the newest valid snapshot. `truncationFrom` is the start of an interrupted truncation, or
-   * null. With a `reader`, most committed lines do not stay in memory. Without `keepsEntries`, the scanner only verifies,
-   * and its memory does not grow with the log. `stateReader` gets each command.
+   * `snapshot` is the position of the newest valid snapshot. `truncationFrom` is the start of an interrupted
+   * truncation, or null. With a `reader`, most committed lines do not stay in memory. Without `keepsEntries`,
+   * the scanner only verifies, and its memory does not grow with the log. `stateReader` gets each command.
    */
   constructor(
     snapshot: ChainPosition | null,

@@ -66,7 +66,9 @@ export class LogTail {
     }
   }
 
-  /** Reports the entries from the position to the end of its segment. Returns false if the position no longer exists. */
+  /**
+   * Reports the entries from the position to the end of its segment. Returns false if the position no longer exists.
+   */
   *#readFrom(
     { segment, offset, fingerprint }: ReadPosition,
     onEvent: (event: LogEvent) => void,

@@ -3,8 +3,8 @@
  * `#flush` submits their lines with a sync. At most one write is in progress. Entries that arrive meanwhile share the
  * next write and its sync (group commit).
  *
- * The log consists of files called segments. Notes are lines between the entries that record how far the log was synced.
- * Recovery needs the notes to tell damage from a write that a crash interrupted.
+ * The log consists of files called segments. Notes are lines between the entries that record how far the log
+ * was synced. Recovery needs the notes to tell damage from a write that a crash interrupted.
  */
 import type { Entry } from '../../raft/index.js';
 import type { ChainPosition, LogProgress, LogState, Note, Piece, Segment } from './log-state.js';
@@ -228,7 +228,9 @@ export class LogWriter {
     return index;
   }
 
-  /** The bytes in the files from the entry after `after` to the end of the entry `upTo`, with the notes between them. */
+  /**
+   * The bytes in the files from the entry after `after` to the end of the entry `upTo`, with the notes between them.
+   */
   bytesBetween(after: number, upTo: number): number {
     let bytes = 0;
     for (const { first, offsets, size } of this.#segments) {

@@ -1,9 +1,9 @@
 /**
  * Encodes and parses the two kinds of log lines that are not entries. Unlike entries, these lines differ between nodes.
  *
- * A header is the first line of a segment (a file of the log), and names the segment's owner and the preceding entry. A
- * note says how far the log was synced and committed. With the notes, recovery can tell damage from a write that a crash
- * interrupted.
+ * A header is the first line of a segment (a file of the log), and names the segment's owner and the preceding entry.
+ * A note says how far the log was synced and committed. With the notes, recovery can tell damage from a write that
+ * a crash interrupted.
  */
 import { fromHex, hex } from '../crc32.js';
 import type { ChainPosition, Note } from './log-state.js';

@@ -38,7 +38,8 @@ export function* readSegments(
   const files: SegmentFile[] = [];
   for (const first of firstIndexes) {
     const bytes = (yield* readFile(segmentPath(first))) ?? NO_BYTES;
-    // A file that another directory wrote is not damage, and must not be truncated. The operator must replace that file.
+    // A file that another directory wrote is not damage, and must not be truncated.
+    // The operator must replace that file.
     const header = readSegmentHeader(bytes);
     if (header !== null) checkOwner(segmentPath(first), header.owner, identity);
     scanner.add({ first, bytes });

@@ -1,7 +1,7 @@
 /**
- * Writes and reads backup files, and creates a data directory from a backup, for `relevo backup` and `relevo restore`. A
- * backup has the form of a snapshot (`line-file.ts`) with another header. A node's own snapshot file can be used as a
- * backup too.
+ * Writes and reads backup files, and creates a data directory from a backup, for `relevo backup` and `relevo restore`.
+ * A backup has the form of a snapshot (`line-file.ts`) with another header. A node's own snapshot file can be
+ * used as a backup too.
  */
 import { logIndex, nodeId, term, type Vote } from '../../raft/index.js';
 import { encodeSnapshotHeader, readSnapshotHeader } from './snapshot-file.js';

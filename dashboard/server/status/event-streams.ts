@@ -24,7 +24,9 @@ const LINGER_MS = 5_000;
 export const VIEWERS_MAX = 32;
 /** A user who loses the right to see the cluster keeps an open stream for about this long. */
 const LOGIN_CHECK_MS = 1_000;
-/** Ends a stream whose login is no longer valid. Without it, the dashboard would report that the proxy does not answer. */
+/**
+ * Ends a stream whose login is no longer valid. Without it, the dashboard would report that the proxy does not answer.
+ */
 const RENEW_EVENT = 'event: renew\ndata:\n\n';
 
 interface Viewer {

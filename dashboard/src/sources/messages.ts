@@ -21,7 +21,9 @@ export type WorkerRequest =
   | { readonly type: 'fork'; readonly moment: Moment }
   | { readonly type: 'script' };
 
-/** A point in a lesson. It needs the number of actions, because two actions of different steps may have the same time. */
+/**
+ * A point in a lesson. It needs the number of actions, because two actions of different steps may have the same time.
+ */
 type LessonPosition = Pick<Moment, 'actions' | 'atMs'>;
 
 export interface Arrow extends MessageInFlight {

@@ -32,7 +32,9 @@ export async function openFromUrl(): Promise<void> {
 const isAboutLessons = (parameters: URLSearchParams): boolean =>
   parameters.has('lesson') || parameters.has('lessons');
 
-/** A browser does not reload the page if only the part after `#` changes: by Back, by Forward, or by the user's hand. */
+/**
+ * A browser does not reload the page if only the part after `#` changes: by Back, by Forward, or by the user's hand.
+ */
 export function watchUrl(): void {
   addEventListener('hashchange', () => {
     const parameters = new URLSearchParams(location.hash.slice(1));

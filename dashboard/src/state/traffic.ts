@@ -11,7 +11,9 @@ export const TRAFFIC_PREFIX = 'demo/';
 const KEYS = 10;
 /** In the playground: one write, and a read for each of two followers. */
 const REQUESTS_PER_WRITE = 3;
-/** A running cluster gets a whole round of requests each time (server/traffic.ts). The playground runs in slow motion. */
+/**
+ * A running cluster gets a whole round of requests each time (server/traffic.ts). The playground runs in slow motion.
+ */
 const INTERVAL_MS = { live: 1_000, playground: 800 };
 /** A browser opens six connections to a host. The others must stay free for the status and the user's actions. */
 const OPEN_REQUESTS_MAX = 3;

@@ -1,6 +1,6 @@
 /**
- * The events of a cluster in Spanish and French, by code. core/events/english.ts has the English templates, and explains
- * the braces. A translation may leave out a parameter, such as a `{detail}` that exists only in English.
+ * The events of a cluster in Spanish and French, by code. core/events/english.ts has the English templates,
+ * and explains the braces. A translation may leave out a parameter, such as a `{detail}` that exists only in English.
  */
 import type { Code, ParameterName, Placeholder } from '#core/events/phrase.js';
 import { REQUEST_EVENT_TEXTS } from './request-events.js';

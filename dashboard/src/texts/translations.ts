@@ -1,6 +1,6 @@
 /**
- * Translates the dashboard's own texts (`t`) and the events of a cluster (`translate`). Both read the signal `language`, so
- * a component that calls them is drawn again when the user chooses another language.
+ * Translates the dashboard's own texts (`t`) and the events of a cluster (`translate`). Both read the signal
+ * `language`, so a component that calls them is drawn again when the user chooses another language.
  */
 import { signal } from '@preact/signals';
 import { formatPhrase, toEnglish, type Phrase, type Placeholder } from '#core/events/phrase.js';

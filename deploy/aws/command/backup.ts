@@ -8,7 +8,10 @@ import type { Cluster } from './cluster.js';
 import { ARCHIVER_HOST, FILES } from './plan.js';
 import { COMMAND, Failure, until } from './terminal.js';
 
-/** Saves all keys, leases and users on this machine. The file appears only when it is complete. `file` is an absolute path. */
+/**
+ * Saves all keys, leases and users on this machine. The file appears only when it is complete.
+ * `file` is an absolute path.
+ */
 export async function backup(cluster: Cluster, file: string): Promise<void> {
   cluster.requireFinished();
   if (existsSync(file)) throw new Failure(`${file} exists already. Choose another name.`);

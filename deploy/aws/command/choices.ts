@@ -1,4 +1,7 @@
-/** Reads and checks the options of `up` that describe the contents of a cluster. Nothing here changes the cluster or its folder. */
+/**
+ * Reads and checks the options of `up` that describe the contents of a cluster.
+ * Nothing here changes the cluster or its folder.
+ */
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,7 +21,10 @@ export interface ChoiceOptions extends Readonly<Omit<Choices, 'restore'>> {
 /** The texts of the user's two files. They are empty if there is no such file. */
 export type UserFiles = Readonly<Record<'settings' | 'archiveEnv', string>>;
 
-/** install.sh derives these from the plan: see OWN_SETTINGS in ../instance/lib/settings.sh. The ports are in the security group. */
+/**
+ * install.sh derives these from the plan: see OWN_SETTINGS in ../instance/lib/settings.sh.
+ * The ports are in the security group.
+ */
 const FIXED_SETTINGS =
   /^(?:RELEVO_)?(?:NODES|CLUSTER_(?:NAME|STATE)|NODE_(?:ID|NAME)|MOVED_TO|DATA_DIR|HOST|PROXY_(?:NAME|HOST|ENDPOINTS)|TLS_DIR|PLAINTEXT|(?:\w+_)?PORT)$/;
 

@@ -15,7 +15,10 @@ const SSH_FAILED = 255;
 const REFUSED = 2;
 const DEGRADED = [5, 6];
 
-/** Everybody can read the arguments of a process, so the login travels as a variable. Ubuntu's sshd accepts names that begin with LC_. */
+/**
+ * Everybody can read the arguments of a process, so the login travels as a variable.
+ * Ubuntu's sshd accepts names that begin with LC_.
+ */
 const LOGIN = 'LC_RELEVO_USER';
 const SSH_ENVIRONMENT = { ...process.env, [LOGIN]: process.env['RELEVO_USER'] };
 const TAKE_LOGIN = `[ -z "$${LOGIN}" ] || export RELEVO_USER="$${LOGIN}"; unset ${LOGIN}`;
@@ -149,7 +152,10 @@ export class Cluster {
     return { state: DEGRADED.includes(status) ? 'degraded' : 'down', report };
   }
 
-  /** Whether the node with this id is healthy and may vote. A cluster can be healthy while the node is a learner, or no member. */
+  /**
+   * Whether the node with this id is healthy and may vote. A cluster can be healthy while the node is a
+   * learner, or no member.
+   */
   async isHealthyVoter(id: number): Promise<boolean> {
     const { out } = await this.run(this.client, 'env -u RELEVO_USER relevo cluster -o json');
     const { nodes = [] } = JSON.parse(out || '{}') as {
@@ -190,7 +196,9 @@ export class Cluster {
     return `${host.name} ${isGone ? 'has no instance' : `is ${instance.state}`}. Run: ${COMMAND} ${remedy}`;
   }
 
-  /** Runs a line of the shell on a host, with this machine's RELEVO_USER. Throws a `Failure` if ssh does not reach it. */
+  /**
+   * Runs a line of the shell on a host, with this machine's RELEVO_USER. Throws a `Failure` if ssh does not reach it.
+   */
   async run(name: string, line: string): Promise<Output> {
     const output = await run('ssh', this.#sshWords(name, line), { env: SSH_ENVIRONMENT });
     if (output.status !== SSH_FAILED) return output;
@@ -199,7 +207,10 @@ export class Cluster {
     );
   }
 
-  /** Like `run`, but returns the standard output, and throws a `Failure` if the line fails. `what` describes it for the error. */
+  /**
+   * Like `run`, but returns the standard output, and throws a `Failure` if the line fails.
+   * `what` describes it for the error.
+   */
   async must(name: string, line: string, what = `\`${line}\``): Promise<string> {
     const { status, out, err } = await this.run(name, line);
     if (status !== 0)

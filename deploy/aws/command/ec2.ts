@@ -72,7 +72,10 @@ export class Ec2 {
     this.#stack = new Stack(region, name);
   }
 
-  /** Checks the credentials. Without a region, it takes that of this machine's cluster with this name, or else the user's default. */
+  /**
+   * Checks the credentials. Without a region, it takes that of this machine's cluster with this name,
+   * or else the user's default.
+   */
   static async open({ name, region }: Selection): Promise<Ec2> {
     const named = listKnown().filter((known) => known.name === name);
     const anyRegion = region ?? named[0]?.region ?? (await findRegion(process.env));
@@ -189,7 +192,10 @@ export class Ec2 {
     await this.#call('terminate-instances', { 'instance-ids': ids });
   }
 
-  /** Terminates the instance without a shutdown. Returns false, and does nothing, if the `aws` command is too old for that. */
+  /**
+   * Terminates the instance without a shutdown. Returns false, and does nothing, if the `aws` command
+   * is too old for that.
+   */
   async cutPower(id: string): Promise<boolean> {
     try {
       await this.#call('terminate-instances', { 'instance-ids': id, 'skip-os-shutdown': [] });

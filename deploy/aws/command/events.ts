@@ -1,4 +1,7 @@
-/** Reads the recent events of a cluster from the dashboards of its proxies. Unlike the logs, they do not depend on LOG_LEVEL. */
+/**
+ * Reads the recent events of a cluster from the dashboards of its proxies. Unlike the logs, they do not
+ * depend on LOG_LEVEL.
+ */
 import process from 'node:process';
 import { text } from 'node:stream/consumers';
 import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.js';
@@ -13,8 +16,8 @@ interface State {
 }
 
 /**
- * Returns the events since `since`, a time of `performance.now()`, and the names of the nodes by their ids. With two proxies,
- * each event of a node appears twice. Rejects with a `Failure` if a dashboard does not answer.
+ * Returns the events since `since`, a time of `performance.now()`, and the names of the nodes by their ids.
+ * With two proxies, each event of a node appears twice. Rejects with a `Failure` if a dashboard does not answer.
  */
 export async function readEvents(cluster: Cluster, since: number) {
   const names = new Map<number, string>();

@@ -1,4 +1,6 @@
-/** Makes one host match the plan and its folder: the release, the certificates, the user's settings, and the archive. */
+/**
+ * Makes one host match the plan and its folder: the release, the certificates, the user's settings, and the archive.
+ */
 import { createHash } from 'node:crypto';
 import { copyFileSync, existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -30,7 +32,9 @@ const INCOMING = 'incoming';
 const checksum = (data: string | Uint8Array): string =>
   createHash('sha256').update(data).digest('hex');
 
-/** Packs this clone into the cluster's folder. Returns the name of the release, which is the checksum of the package. */
+/**
+ * Packs this clone into the cluster's folder. Returns the name of the release, which is the checksum of the package.
+ */
 export async function buildRelease(folder: string): Promise<string> {
   console.log('Building the release ...');
   const work = join(folder, FILES.releases, 'building');
@@ -115,7 +119,10 @@ export function describeInstallation(
   };
 }
 
-/** Installs a new host, or changes a running one. A second call changes nothing. While the plan has a restore, the host gets that data. */
+/**
+ * Installs a new host, or changes a running one. A second call changes nothing. While the plan has a restore,
+ * the host gets that data.
+ */
 export async function matchHost(cluster: Cluster, host: Host, release: string): Promise<void> {
   const { folder, plan } = cluster;
   const files: string[] = [];

@@ -9,7 +9,10 @@ const SSH_MINUTES_MAX = 5;
 /** Most instances have booted after this time. */
 const SSH_ADVICE_MS = 30_000;
 
-/** Makes the stack match the plan, and resolves when ssh reaches each instance that exists. Returns the hosts without one. */
+/**
+ * Makes the stack match the plan, and resolves when ssh reaches each instance that exists.
+ * Returns the hosts without one.
+ */
 export async function startHosts(cluster: Cluster): Promise<Host[]> {
   const { ec2, plan } = cluster;
   await cluster.prepareStack();

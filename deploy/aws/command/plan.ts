@@ -1,8 +1,10 @@
 /**
- * What a cluster should be, and how far each host has come. `up`, `replace` and `upgrade` change the plan, and make the hosts match it.
- * They save it after each step, so they can be run again after any failure. It has no secret: those are other files of its folder.
+ * What a cluster should be, and how far each host has come. `up`, `replace` and `upgrade` change the plan,
+ * and make the hosts match it. They save it after each step, so they can be run again after any failure.
+ * It has no secret: those are other files of its folder.
  *
- * A host keeps its private address for ever, also when its instance is replaced. So no list of nodes and no certificate changes.
+ * A host keeps its private address for ever, also when its instance is replaced.
+ * So no list of nodes and no certificate changes.
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
@@ -48,7 +50,10 @@ export interface Host {
   isChanging?: true;
 }
 
-/** The source and the options of `relevo restore`. The source is an absolute path on this machine, or begins with `s3://`. */
+/**
+ * The source and the options of `relevo restore`. The source is an absolute path on this machine,
+ * or begins with `s3://`.
+ */
 export interface Restore {
   readonly source: string;
   readonly options: readonly string[];

@@ -29,8 +29,9 @@ export const DEFAULT_TYPES: readonly InstanceType[] = [
 ];
 
 /**
- * Returns the first of `counts` for which one of `types` fits, with the first such type. If the account may have the free plan,
- * fewer hosts of a type in that plan come first. Throws a `Failure` with the request for a higher quota if nothing fits.
+ * Returns the first of `counts` for which one of `types` fits, with the first such type.
+ * If the account may have the free plan, fewer hosts of a type in that plan come first.
+ * Throws a `Failure` with the request for a higher quota if nothing fits.
  */
 export function fitHosts(
   { region, quota, used, plan }: Account,

@@ -1,4 +1,7 @@
-/** After the loss of a majority: makes the best surviving node the first node of a new cluster, as docs/runbooks.md#quorum-lost does by hand. */
+/**
+ * After the loss of a majority: makes the best surviving node the first node of a new cluster,
+ * as docs/runbooks.md#quorum-lost does by hand.
+ */
 import type { Cluster } from './cluster.js';
 import { addressesOf, namesOf, nodesOf, type Host } from './plan.js';
 import { COMMAND, confirm, Failure, type Consent } from './terminal.js';
@@ -56,7 +59,10 @@ export async function chooseSurvivor(
   cluster.save();
 }
 
-/** Afterwards the survivor runs, and the plan has all other nodes as new ones. No data is deleted, and an interrupted call can be repeated. */
+/**
+ * Afterwards the survivor runs, and the plan has all other nodes as new ones. No data is deleted,
+ * and an interrupted call can be repeated.
+ */
 export async function recoverFrom(cluster: Cluster, survivor: string): Promise<void> {
   const { plan } = cluster;
   const setAside = (path: string) =>

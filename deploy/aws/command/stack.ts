@@ -1,4 +1,7 @@
-/** The CloudFormation stack of a cluster (../template.yaml). It has no instance and no data, so a failed one is simply made again. */
+/**
+ * The CloudFormation stack of a cluster (../template.yaml). It has no instance and no data, so a failed one
+ * is simply made again.
+ */
 import { readFileSync } from 'node:fs';
 import { callAws, explain } from './aws.js';
 import { Failure, until, waitFor } from './terminal.js';
@@ -28,7 +31,10 @@ export class Stack {
     private readonly name: string,
   ) {}
 
-  /** Returns null if the stack does not exist. Each change begins here, so this rejects a stack that the command has not made. */
+  /**
+   * Returns null if the stack does not exist. Each change begins here, so this rejects a stack that the
+   * command has not made.
+   */
   async describe(): Promise<Description | null> {
     const stack = await this.#call<{ Stacks: Description[] }>('describe-stacks').then(
       ({ Stacks }) => Stacks[0] ?? null,

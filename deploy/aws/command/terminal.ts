@@ -98,7 +98,10 @@ export async function waitFor<Value>(what: string, work: Promise<Value>): Promis
 
 const POLL_MS = 2_000;
 
-/** Calls `look` until it returns neither null nor false. After this many minutes, it throws a `Failure` with `complaint`. */
+/**
+ * Calls `look` until it returns neither null nor false. After this many minutes, it throws a
+ * `Failure` with `complaint`.
+ */
 export async function until<Value>(
   minutes: number,
   complaint: string | (() => string),

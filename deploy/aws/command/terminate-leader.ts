@@ -1,4 +1,7 @@
-/** `terminate-leader`: terminates the leader's instance while `relevo probe` writes, and then tells what the services did. */
+/**
+ * `terminate-leader`: terminates the leader's instance while `relevo probe` writes, and then tells
+ * what the services did.
+ */
 import { once } from 'node:events';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,8 +12,9 @@ import { tellFailover } from './failover-story.js';
 import { COMMAND, Failure, until } from './terminal.js';
 
 /**
- * The probe ends, and checks its writes, when its input does. So it also ends with this program. The shell runs as root, or
- * it could not stop the probe. The first line of the input is the login, because sudo logs the variables that it passes on.
+ * The probe ends, and checks its writes, when its input does. So it also ends with this program.
+ * The shell runs as root, or it could not stop the probe. The first line of the input is the login,
+ * because sudo logs the variables that it passes on.
  */
 const PROBE = `sudo sh -c '
   IFS= read -r login

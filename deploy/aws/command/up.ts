@@ -1,4 +1,7 @@
-/** `up`, `replace` and `upgrade`. Each changes the plan, and then does only what the hosts still lack. None terminates an instance. */
+/**
+ * `up`, `replace` and `upgrade`. Each changes the plan, and then does only what the hosts still lack.
+ * None terminates an instance.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { PROGRAM } from '#core/identity/versions.js';
 import { waitForArchive } from './backup.js';
@@ -65,7 +68,10 @@ export interface UpgradeOptions {
   readonly allowDowngrade?: true;
 }
 
-/** Gives this clone's release and new certificates to one host after the other. New hosts get that release only when all others have it. */
+/**
+ * Gives this clone's release and new certificates to one host after the other. New hosts get that release only
+ * when all others have it.
+ */
 export async function upgrade(cluster: Cluster, options: UpgradeOptions): Promise<void> {
   const { folder, plan } = cluster;
   cluster.requireFinished();
@@ -103,7 +109,10 @@ export async function upgrade(cluster: Cluster, options: UpgradeOptions): Promis
   await finish(cluster);
 }
 
-/** With expired certificates, the running hosts can neither become healthy nor accept a new node. This restarts none of them. */
+/**
+ * With expired certificates, the running hosts can neither become healthy nor accept a new node.
+ * This restarts none of them.
+ */
 async function renewCertificates(cluster: Cluster): Promise<void> {
   const { hosts } = cluster.plan;
   // A certificate contains the address, which a host gets at its first launch.
@@ -195,8 +204,9 @@ async function installHosts(
 }
 
 /**
- * Changes one running host at a time, and stops at the first failure. The cluster must be healthy before and after each restart.
- * A host that an earlier run has left unfinished comes first and does not wait, because it may be why the cluster is not healthy.
+ * Changes one running host at a time, and stops at the first failure. The cluster must be healthy before
+ * and after each restart. A host that an earlier run has left unfinished comes first and does not wait,
+ * because it may be why the cluster is not healthy.
  */
 async function changeHosts(cluster: Cluster, releaseFor: (host: Host) => string): Promise<void> {
   const { hosts } = cluster.plan;

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Waits, without a time limit, until this node is part of a cluster that has a leader. Then records outside the data
-# directory that the node is no longer new. From then on it founds no cluster, and install.sh refuses it without its data.
+# Waits, without a time limit, until this node is part of a cluster that has a leader.
+# Then records outside the data directory that the node is no longer new. From then on it founds no cluster,
+# and install.sh refuses it without its data.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)

@@ -87,7 +87,8 @@ must_be_installed() {
   [[ -e $INSTALLED/current ]] || fail 1 'Relevo is not installed on this host; see bash install.sh --help'
 }
 
-# unpack ARTEFACT SUM: sets RELEASE to a directory that is named after the checksum, and only exists when it is complete.
+# unpack ARTEFACT SUM: sets RELEASE to a directory that is named after the checksum, and only exists
+# when it is complete.
 unpack() {
   local artefact=$1 sum=${2,,} found
   [[ -n $artefact ]] || artefact=$(artefact_next_to_script)
@@ -124,8 +125,8 @@ unpack() {
   rm -rf "$WORK"
 }
 
-# must_be_trusted PATH...: the artefact runs as root. So only root, the user of sudo and the owner of this script may have
-# written it. In a directory like /tmp, everybody can add files.
+# must_be_trusted PATH...: the artefact runs as root. So only root, the user of sudo and the owner of this script may
+# have written it. In a directory like /tmp, everybody can add files.
 must_be_trusted() {
   local path trusted=" 0 $EUID ${SUDO_UID:-0} " remedy='name your artefact with --artefact FILE --sha256 SUM'
   if [[ -f $SCRIPT ]]; then trusted+="$(stat -L -c %u -- "$SCRIPT") "; fi

@@ -1,5 +1,6 @@
-# Alert rules for a Relevo cluster. Each has a test in alerts_test.yml (promtool test rules), and testing/end-to-end/monitoring checks
-# that each metric exists in a live /metrics. The label `job` distinguishes clusters.
+# Alert rules for a Relevo cluster. Each has a test in alerts_test.yml (promtool test rules),
+# and testing/end-to-end/monitoring checks that each metric exists in a live /metrics.
+# The label `job` distinguishes clusters.
 groups:
   - name: relevo
     rules:

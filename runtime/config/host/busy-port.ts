@@ -1,6 +1,6 @@
 /**
- * Explains why a node or a proxy cannot listen on a port. The system reports only a code such as EADDRINUSE. These messages add
- * the setting to change, and the process that uses the port.
+ * Explains why a node or a proxy cannot listen on a port. The system reports only a code such as EADDRINUSE.
+ * These messages add the setting to change, and the process that uses the port.
  */
 import { readdirSync, readlinkSync } from 'node:fs';
 import { StartRefused } from '../../lifecycle/exit.js';
@@ -41,8 +41,8 @@ export function explainListenError(
 }
 
 /**
- * Describes the process that listens on the port: `process 4121 (node dist/x.js)`. This works only on Linux. Otherwise the text
- * names a command that finds the process.
+ * Describes the process that listens on the port: `process 4121 (node dist/x.js)`. This works only on Linux.
+ * Otherwise the text names a command that finds the process.
  */
 export function describePortHolder(port: number): string {
   if (process.platform === 'win32') return `another process (see: netstat -ano | findstr ${port})`;

@@ -47,8 +47,9 @@ export function defaultMemory(hostBytes: number, containerBytes: number): number
 }
 
 /**
- * Returns the lowest memory limit of this process's control group and its parents, or Infinity (cgroups(7)). Node.js reads only
- * the group itself, and would miss the limit of a systemd slice or a pod. `root` is the root of the file system.
+ * Returns the lowest memory limit of this process's control group and its parents, or Infinity (cgroups(7)).
+ * Node.js reads only the group itself, and would miss the limit of a systemd slice or a pod.
+ * `root` is the root of the file system.
  */
 export function cgroupLimit(root = '/'): number {
   const groups = readSystemFile(join(root, 'proc/self/cgroup'));

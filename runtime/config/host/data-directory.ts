@@ -1,6 +1,6 @@
 /**
- * Finds the data directory of this host's node for commands such as `relevo inspect`. It reads only DATA_DIR, so these commands
- * also work while another setting is wrong.
+ * Finds the data directory of this host's node for commands such as `relevo inspect`. It reads only DATA_DIR,
+ * so these commands also work while another setting is wrong.
  */
 import { resolve } from 'node:path';
 import type { Environment } from '../sources/names.js';

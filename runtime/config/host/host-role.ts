@@ -1,4 +1,7 @@
-/** Infers from the settings whether this host runs a node, a proxy or only clients. `relevo doctor` chooses its checks by it. */
+/**
+ * Infers from the settings whether this host runs a node, a proxy or only clients.
+ * `relevo doctor` chooses its checks by it.
+ */
 import type { Environment } from '../sources/names.js';
 import { isOwnHost, thisMachine, type Machine } from './machine.js';
 import { parseNodeList } from '../node-list.js';
@@ -8,8 +11,9 @@ import { openSources } from '../sources/sources.js';
 export type HostRole = 'node' | 'proxy' | 'client';
 
 /**
- * Without NODES, the host is a client. With NODES, the first of these decides: NODE_ID (node), RELEVO_ENDPOINTS (client),
- * DATA_DIR or exactly one entry of NODES on this machine (node). Otherwise it is a proxy. `directory` is where `.env` is read.
+ * Without NODES, the host is a client. With NODES, the first of these decides: NODE_ID (node),
+ * RELEVO_ENDPOINTS (client), DATA_DIR or exactly one entry of NODES on this machine (node). Otherwise it is a proxy.
+ * `directory` is where `.env` is read.
  */
 export function inferHostRole(
   environment: Environment,

@@ -1,4 +1,7 @@
-/** Reads the name and the addresses of this machine. A node finds its entry in NODES by them, so all hosts can share one .env. */
+/**
+ * Reads the name and the addresses of this machine. A node finds its entry in NODES by them,
+ * so all hosts can share one .env.
+ */
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
@@ -14,7 +17,10 @@ export function thisMachine(): Machine {
   return { name: hostname(), addresses: readAddresses().filter((each) => !isLoopback(each)) };
 }
 
-/** Returns whether an address or a name means this machine. Names are compared without DNS, and either may lack its domain. */
+/**
+ * Returns whether an address or a name means this machine. Names are compared without DNS, and either
+ * may lack its domain.
+ */
 export function isOwnHost({ name, addresses }: Machine, host: string): boolean {
   if (isLoopback(host)) return true;
   if (isIP(host) !== 0)

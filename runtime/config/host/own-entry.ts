@@ -1,6 +1,7 @@
 /**
- * Finds the entry of NODES that describes this node, and checks the address on which a process listens. The messages explain a
- * common mistake in clouds: a public address is only forwarded to a machine, so no process there can listen on it.
+ * Finds the entry of NODES that describes this node, and checks the address on which a process listens.
+ * The messages explain a common mistake in clouds: a public address is only forwarded to a machine,
+ * so no process there can listen on it.
  */
 import { isIP } from 'node:net';
 import { isPublicAddress } from '#core/diagnostics/public-address.js';
@@ -8,7 +9,9 @@ import { isLoopback } from '../../tls/index.js';
 import { formatAddresses, isOwnHost, type Machine } from './machine.js';
 import { DEFAULT_PORT, type NodeAddress } from '../node-list.js';
 
-/** Returns the entry with this id or, without an id, the entry of this machine. Returns undefined if none can be chosen. */
+/**
+ * Returns the entry with this id or, without an id, the entry of this machine. Returns undefined if none can be chosen.
+ */
 export function findOwnEntry(
   nodes: readonly NodeAddress[],
   id: number | null,
@@ -51,8 +54,8 @@ export function checkListenAddress(host: string, machine: Machine): string | nul
 }
 
 /**
- * Returns the default of HOST. A name may resolve to another address on its own machine than on the others (Debian maps it to
- * 127.0.1.1), so a node with a name listens on all addresses.
+ * Returns the default of HOST. A name may resolve to another address on its own machine than on the others (Debian maps
+ * it to 127.0.1.1), so a node with a name listens on all addresses.
  */
 export function defaultListenAddress({ host }: NodeAddress): string {
   if (isIP(host) !== 0) return host;

@@ -1,4 +1,7 @@
-/** The settings that put a proxy in front of an existing etcd cluster (docs/over-etcd.md). They are part of `PROXY_SETTINGS`. */
+/**
+ * The settings that put a proxy in front of an existing etcd cluster (docs/over-etcd.md).
+ * They are part of `PROXY_SETTINGS`.
+ */
 import * as parsers from '../parsers.js';
 import { optionalSetting, setting } from '../setting.js';
 

@@ -1,6 +1,6 @@
 /**
- * The settings that several programs have in common. The tables of the node, the proxy and the client include these groups, so
- * a name means the same in each program, and one .env can serve them all.
+ * The settings that several programs have in common. The tables of the node, the proxy and the client include these
+ * groups, so a name means the same in each program, and one .env can serve them all.
  */
 import { REQUEST_BYTES_CEILING } from '#core/api/sizes.js';
 import { PLAINTEXT } from '../../tls/index.js';

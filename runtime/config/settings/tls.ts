@@ -1,6 +1,6 @@
 /**
- * The settings with which an operator gives nodes and proxies their own certificates, instead of those of `relevo certs`. The
- * names follow etcd's flags. runtime/tls/trust.ts decides who may connect with which certificate.
+ * The settings with which an operator gives nodes and proxies their own certificates, instead of those of
+ * `relevo certs`. The names follow etcd's flags. runtime/tls/trust.ts decides who may connect with which certificate.
  */
 import { translateCipherSuites, TLS_VERSIONS } from '../../tls/index.js';
 import { isHost } from '../../text/addresses.js';

@@ -1,4 +1,6 @@
-/** The units in which the tables of settings state their allowed ranges. Sizes are in bytes, and times in milliseconds. */
+/**
+ * The units in which the tables of settings state their allowed ranges. Sizes are in bytes, and times in milliseconds.
+ */
 export const KIB = 1024;
 export const MIB = 1024 * KIB;
 export const GIB = 1024 * MIB;

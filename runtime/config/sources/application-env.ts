@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import { readTextFile } from '../../text/encoding.js';
 
 /**
- * The settings whose names are common in applications. There they count only with the prefix. DATA_DIR and the TLS
- * settings are not listed: if Relevo ignored them by mistake, it would start without its data, or run with less protection.
+ * The settings whose names are common in applications. There they count only with the prefix.
+ * DATA_DIR and the TLS settings are not listed: if Relevo ignored them by mistake, it would start without its data,
+ * or run with less protection.
  */
 export const COMMON_NAMES: readonly string[] = [
   'HOST',

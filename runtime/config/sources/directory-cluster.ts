@@ -1,7 +1,8 @@
 /**
- * Finds the cluster that belongs to the working directory, so that commands there need no flags. `npm start` keeps its cluster
- * in `data`, and describes it in `data/cluster.json`. While the cluster runs, a file in `data/.running` has the addresses of
- * its proxies. A proxy that is started by hand writes such a file too. A setting that names another cluster takes precedence.
+ * Finds the cluster that belongs to the working directory, so that commands there need no flags.
+ * `npm start` keeps its cluster in `data`, and describes it in `data/cluster.json`. While the cluster runs,
+ * a file in `data/.running` has the addresses of its proxies. A proxy that is started by hand writes such a file too.
+ * A setting that names another cluster takes precedence.
  */
 import {
   existsSync,
@@ -87,8 +88,8 @@ export function findDirectoryCluster(dataRoot: string): DirectoryCluster {
 }
 
 /**
- * Adds the saved cluster as the last source of settings, so that a node or a proxy that is started by hand joins it. Returns
- * `sources` unchanged if the user has set one of the settings in `selectors`.
+ * Adds the saved cluster as the last source of settings, so that a node or a proxy that is started by hand joins it.
+ * Returns `sources` unchanged if the user has set one of the settings in `selectors`.
  */
 export function withDirectoryCluster(
   sources: Sources,

@@ -1,6 +1,7 @@
 /**
- * Finds and reads the `.env` file. The package dotenv parses it, but silently drops what it does not understand. So this module
- * also reports malformed lines and unknown names, which would otherwise leave a default in effect unnoticed.
+ * Finds and reads the `.env` file. The package dotenv parses it, but silently drops what it does not understand.
+ * So this module also reports malformed lines and unknown names, which would otherwise leave a default
+ * in effect unnoticed.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -17,8 +18,8 @@ import { CLIENT_SETTINGS, NODE_SETTINGS, PROXY_SETTINGS } from '../settings/inde
 export const DOT_ENV = '.env';
 
 /**
- * Says how strictly a file is checked. A node or a proxy uses `ours`: every line must be a Relevo setting, unless the file
- * belongs to an application. A client uses `any`: only the client's names are checked.
+ * Says how strictly a file is checked. A node or a proxy uses `ours`: every line must be a Relevo setting,
+ * unless the file belongs to an application. A client uses `any`: only the client's names are checked.
  */
 export type DotEnvStrictness = 'ours' | 'any';
 
@@ -35,7 +36,9 @@ const BLANK_OR_COMMENT = /^\s*(?:#|$)/;
 const CUT_BY_HASH = /^(?!["'`])[^#]*[^#\s]#/;
 const PROTO_LINE = /^\s*(?:export\s+)?__proto__\s*(?:=|:\s)/m;
 
-/** Returns the directory in which the user typed the command. npm changes to the package's directory, and sets INIT_CWD. */
+/**
+ * Returns the directory in which the user typed the command. npm changes to the package's directory, and sets INIT_CWD.
+ */
 export function invocationDirectory(environment: Environment, workingDirectory: string): string {
   const { INIT_CWD: userDirectory, npm_package_json: packageJson } = environment;
   // Programs started by npm may start others in another directory. INIT_CWD does not apply to those.
@@ -46,8 +49,8 @@ export function invocationDirectory(environment: Environment, workingDirectory: 
 }
 
 /**
- * Returns the directory in which `.env` is read and relative paths start. This is the user's directory, unless it has no `.env`
- * and the directory of the npm script has one.
+ * Returns the directory in which `.env` is read and relative paths start. This is the user's directory,
+ * unless it has no `.env` and the directory of the npm script has one.
  */
 export function settingsDirectory(environment: Environment, workingDirectory: string): string {
   const userDirectory = invocationDirectory(environment, workingDirectory);
@@ -147,8 +150,8 @@ function checkClientName(name: string): string | null {
 }
 
 /**
- * Finds what the parser would drop: a line without `=`, such as `ELECTION_TIMEOUT 10s`, and the rest of a value after `#`. Multi-line
- * values are not allowed. A line may contain a secret, so a problem shows only the name of its setting.
+ * Finds what the parser would drop: a line without `=`, such as `ELECTION_TIMEOUT 10s`, and the rest of a value after
+ * `#`. Multi-line values are not allowed. A line may contain a secret, so a problem shows only the name of its setting.
  */
 function findInvalidLines(
   text: string,
@@ -168,7 +171,10 @@ function findInvalidLines(
   });
 }
 
-/** Returns a warning for each `RELEVO_` variable that resembles a setting. It is not an error, because a script may use it. */
+/**
+ * Returns a warning for each `RELEVO_` variable that resembles a setting. It is not an error,
+ * because a script may use it.
+ */
 export function misspeltVariables(environment: Environment): readonly string[] {
   return Object.keys(environment).flatMap((name) => {
     if (!name.startsWith(PREFIX) || /\W/.test(name) || ALL_NAMES.includes(name)) return [];

@@ -1,7 +1,7 @@
 /**
- * Defines the names that a setting has in the environment and in .env: `PORT`, and `RELEVO_PORT`. The name without the prefix
- * may belong to another program. For example, Kubernetes and Docker set `PROXY_PORT` for a service called proxy. So the
- * prefixed name takes precedence.
+ * Defines the names that a setting has in the environment and in .env: `PORT`, and `RELEVO_PORT`. The name without the
+ * prefix may belong to another program. For example, Kubernetes and Docker set `PROXY_PORT` for a service called proxy.
+ * So the prefixed name takes precedence.
  */
 
 /** The type of `process.env` and of a parsed `.env`. */

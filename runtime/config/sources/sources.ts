@@ -1,6 +1,6 @@
 /**
- * Looks up the text of a setting in its sources, in order of precedence: flags, the environment, and .env. It remembers where
- * each text came from, so that an error can name the place to correct. `SettingsReader` parses the texts.
+ * Looks up the text of a setting in its sources, in order of precedence: flags, the environment, and .env. It remembers
+ * where each text came from, so that an error can name the place to correct. `SettingsReader` parses the texts.
  */
 import { withoutSecrets } from '#core/text/safe-text.js';
 import { DOT_ENV, misspeltVariables, readDotEnv, type DotEnvStrictness } from './dot-env.js';
@@ -31,7 +31,10 @@ export function asksForHelp(argv: readonly string[]): boolean {
   return argv.some((argument) => HELP_FLAGS.has(argument));
 }
 
-/** Reads the flags of `table` from `argv`, which excludes the program's name, and `.env` from `directory`. It does not throw. */
+/**
+ * Reads the flags of `table` from `argv`, which excludes the program's name, and `.env`
+ * from `directory`. It does not throw.
+ */
 export function openSources(
   table: SettingTable,
   argv: readonly string[],
@@ -69,7 +72,10 @@ function findVariables(variables: Environment, source: string, settingName: stri
   });
 }
 
-/** Reads `--name value` and `--name=value`. A boolean flag, whose parser turns the text `true` into true, needs no value. */
+/**
+ * Reads `--name value` and `--name=value`. A boolean flag, whose parser turns the text `true` into
+ * true, needs no value.
+ */
 function readFlags(
   table: SettingTable,
   argv: readonly string[],

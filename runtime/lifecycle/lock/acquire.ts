@@ -27,8 +27,8 @@ export interface LockOptions {
    */
   readonly onLost?: (error: DirectoryLost) => void;
   /**
-   * Called before first use if the previous holder may be alive. The callback must keep that holder's late writes out of
-   * our files.
+   * Called before first use if the previous holder may be alive. The callback must keep that holder's late
+   * writes out of our files.
    */
   readonly fencePreviousOwner?: (directory: string) => Promise<void>;
   /** Called once, with the reason, if taking the directory needs a long wait. */
@@ -137,15 +137,17 @@ async function probeHolder({ text, record }: LockFile, target: LockTarget): Prom
   const address = socketAddress(directory, handle?.fd ?? null, record.socket);
   const isListening = address === null ? null : await probeSocket(address);
   if (isListening === null) return 'unknown';
-  // The socket may answer although the kernel id or the device differs, as it may in a container. Then the holder counts as
-  // unknown, and the caller watches the record for renewals.
+  // The socket may answer although the kernel id or the device differs, as it may in a container.
+  // Then the holder counts as unknown, and the caller watches the record for renewals.
   if (isListening)
     return isSameMount || kernel === null || record.kernel === null ? 'alive' : 'unknown';
   // If the process died while it was still taking the directory, the holder before it may still be alive.
   return record.state === 'held' ? 'gone' : 'unknown';
 }
 
-/** Writes our record to a temporary file (the draft), and renames it to lock.json. Returns null if another process won. */
+/**
+ * Writes our record to a temporary file (the draft), and renames it to lock.json. Returns null if another process won.
+ */
 async function replaceRecord(
   target: LockTarget,
   lockFile: LockFile,
@@ -154,8 +156,8 @@ async function replaceRecord(
 ): Promise<DirectoryLock | null> {
   const { directory, times } = target;
   const token = randomBytes(8).toString('hex');
-  // If the holder is gone, all competitors derive the same name, so only one can create the draft. A stale record needs a unique
-  // name, because a crashed competitor may have left that shared name behind.
+  // If the holder is gone, all competitors derive the same name, so only one can create the draft.
+  // A stale record needs a unique name, because a crashed competitor may have left that shared name behind.
   const draftPath = path.join(
     directory,
     holderState === 'gone' ? successorDraftName(lockFile) : `lock-${token}.next`,
@@ -187,7 +189,9 @@ async function replaceRecord(
 const successorDraftName = ({ record }: LockFile): string =>
   `lock-${record?.token ?? 'first'}.next`;
 
-/** Renames the draft to lock.json. Returns false if another process has taken the directory, and has deleted the draft. */
+/**
+ * Renames the draft to lock.json. Returns false if another process has taken the directory, and has deleted the draft.
+ */
 async function publishDraft(draftPath: string, directory: string): Promise<boolean> {
   try {
     await replaceFile(draftPath, path.join(directory, LOCK_FILE));
@@ -198,7 +202,9 @@ async function publishDraft(draftPath: string, directory: string): Promise<boole
   }
 }
 
-/** Renews during the wait, so that our record does not look stale. Throws DirectoryLost if another process takes over. */
+/**
+ * Renews during the wait, so that our record does not look stale. Throws DirectoryLost if another process takes over.
+ */
 async function waitOutPreviousClaim(
   lock: DirectoryLock,
   { renewEveryMs, takeoverWaitMs }: LockTimes,

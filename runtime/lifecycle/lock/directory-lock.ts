@@ -1,9 +1,9 @@
 /**
  * Holds the lock that gives one process exclusive use of a data directory. acquire.ts obtains the lock.
  *
- * The lock is a claim, because the directory may be on a network file system. The holder renews its record in lock.json
- * regularly, and may act only for a limited time after each renewal. So a holder that was paused stops acting before another
- * process takes over.
+ * The lock is a claim, because the directory may be on a network file system.
+ * The holder renews its record in lock.json regularly, and may act only for a limited time after each renewal.
+ * So a holder that was paused stops acting before another process takes over.
  */
 import { constants } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
@@ -84,7 +84,9 @@ export class DirectoryLock implements DirectoryClaim {
   #file: FileHandle;
   readonly #livenessServer: Server | null;
   #record: LockRecord;
-  /** When the claim expires, on the monotonic clock and on the wall clock. -Infinity means that there is no valid claim. */
+  /**
+   * When the claim expires, on the monotonic clock and on the wall clock. -Infinity means that there is no valid claim.
+   */
   #validUntil = -Infinity;
   #validUntilWallClock = -Infinity;
   #pendingRenewal: Promise<void> | null = null;
@@ -105,7 +107,10 @@ export class DirectoryLock implements DirectoryClaim {
     this.#record = record;
   }
 
-  /** Creates a draft: a lock file under a temporary `draftPath`, to be renamed to lock.json. Returns null if the file exists. */
+  /**
+   * Creates a draft: a lock file under a temporary `draftPath`, to be renamed to lock.json.
+   * Returns null if the file exists.
+   */
   static async createDraft(
     target: LockTarget,
     draftPath: string,
@@ -146,7 +151,9 @@ export class DirectoryLock implements DirectoryClaim {
     while (!this.isValid()) await this.renew();
   }
 
-  /** Concurrent callers share one renewal. After a temporary error, the promise resolves without extending the claim. */
+  /**
+   * Concurrent callers share one renewal. After a temporary error, the promise resolves without extending the claim.
+   */
   renew(): Promise<void> {
     if (this.#lostError !== null) return Promise.reject(this.#lostError);
     this.#pendingRenewal ??= this.#writeAndVerifyRecord().finally(() => {
@@ -155,7 +162,9 @@ export class DirectoryLock implements DirectoryClaim {
     return this.#pendingRenewal;
   }
 
-  /** Marks the directory as held, and renews the lock until its release. If `onLost` is called, the process must end. */
+  /**
+   * Marks the directory as held, and renews the lock until its release. If `onLost` is called, the process must end.
+   */
   async hold(onLost: (error: DirectoryLost) => void = () => undefined): Promise<void> {
     await this.#pendingRenewal;
     this.#record = { ...this.#record, state: 'held' };
@@ -200,7 +209,8 @@ export class DirectoryLock implements DirectoryClaim {
       if (found.record === null)
         found = await pause(EDITOR_SAVE_MS).then(() => readLock(directory));
       const { token, renewals } = this.#record;
-      // `renewals` is the heartbeat counter. Our token with an old counter means that lock.json is a copy of the file we write.
+      // `renewals` is the heartbeat counter. Our token with an old counter means that lock.json is a copy
+      // of the file we write.
       if (found.record?.token === token && found.record.renewals !== renewals)
         await this.#adoptCopy();
     } catch (error) {
@@ -218,7 +228,9 @@ export class DirectoryLock implements DirectoryClaim {
     this.#validUntilWallClock = startedAtWallClock + times.claimMs;
   }
 
-  /** Switches to the copy with which a text editor has replaced lock.json, because other processes now read that copy. */
+  /**
+   * Switches to the copy with which a text editor has replaced lock.json, because other processes now read that copy.
+   */
   async #adoptCopy(): Promise<void> {
     let toClose = await open(join(this.#target.directory, LOCK_FILE), OPEN_FLAGS);
     try {

@@ -1,9 +1,9 @@
 /**
  * Finds out whether the holder of a directory lock is alive, so that a node can restart after a crash without waiting.
  *
- * The holder listens on a Unix socket in the directory. The kernel closes the socket even if the process is killed. A path
- * identifies the socket, also across containers. Within one kernel, a refused connection therefore proves that the
- * process is gone. An accepted connection proves that the process exists, even if it is paused.
+ * The holder listens on a Unix socket in the directory. The kernel closes the socket even if the process is killed.
+ * A path identifies the socket, also across containers. Within one kernel, a refused connection therefore proves that
+ * the process is gone. An accepted connection proves that the process exists, even if it is paused.
  */
 import { createHash } from 'node:crypto';
 import { chmod, statfs } from 'node:fs/promises';
@@ -32,8 +32,8 @@ export function readKernelId(): string | null {
 }
 
 /**
- * File systems that only one kernel can use at a time, by their numbers in statfs(2): ext4, XFS, Btrfs, ZFS, F2FS and tmpfs.
- * overlayfs is not listed, because two mounts of it can show the same files, but have different sockets.
+ * File systems that only one kernel can use at a time, by their numbers in statfs(2): ext4, XFS, Btrfs, ZFS, F2FS
+ * and tmpfs. overlayfs is not listed, because two mounts of it can show the same files, but have different sockets.
  */
 const LOCAL_FILE_SYSTEMS = [0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0xf2f52010, 0x01021994];
 
@@ -59,7 +59,9 @@ export function socketAddress(
   return Buffer.byteLength(address) <= PATH_BYTES_MAX ? address : null;
 }
 
-/** Opens the holder's socket. Returns null if this file system does not support sockets, or if connections to them fail. */
+/**
+ * Opens the holder's socket. Returns null if this file system does not support sockets, or if connections to them fail.
+ */
 export async function listenAt(address: string): Promise<Server | null> {
   const server = createServer((socket) => {
     socket.on('error', () => socket.destroy());

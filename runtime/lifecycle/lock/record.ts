@@ -1,13 +1,15 @@
 /**
- * Reads and writes lock.json, which says which process holds a data directory, or held it last. The file is one line of a fixed
- * length, so that the holder can overwrite it in place. Other processes only replace the whole file.
+ * Reads and writes lock.json, which says which process holds a data directory, or held it last. The file is one line of
+ * a fixed length, so that the holder can overwrite it in place. Other processes only replace the whole file.
  */
 import { readFileSync } from 'node:fs';
 import { readFile, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 
 export const LOCK_FILE = 'lock.json';
-/** Matches all files of the lock: lock.json, the holder's socket (.sock), and a new record before its rename (.next). */
+/**
+ * Matches all files of the lock: lock.json, the holder's socket (.sock), and a new record before its rename (.next).
+ */
 export const LOCK_FILES = /^lock(\.json|-.*\.(sock|next))$/;
 
 /** Whether this entry of the directory belongs to its lock. Other programs also have files named lock.json. */
@@ -29,15 +31,22 @@ export interface LockRecord {
   readonly state: 'taking' | 'held' | 'released';
   readonly host: string;
   readonly processId: number;
-  /** Identifies the holder's running kernel (the boot id on Linux), or is null if unknown. `socket` works only in that kernel. */
+  /**
+   * Identifies the holder's running kernel (the boot id on Linux), or is null if unknown.
+   * `socket` works only in that kernel.
+   */
   readonly kernel: string | null;
   /** The device number of the directory's file system in that kernel. */
   readonly device: number;
   /** True if the holder has the directory on a local disk, and not on a network file system. */
   readonly isLocal: boolean;
-  /** The file name of a Unix socket that accepts connections while the holder lives, or null if it could not be created. */
+  /**
+   * The file name of a Unix socket that accepts connections while the holder lives, or null if it could not be created.
+   */
   readonly socket: string | null;
-  /** The heartbeat counter. The holder increments it periodically, so that other hosts can see that the holder is alive. */
+  /**
+   * The heartbeat counter. The holder increments it periodically, so that other hosts can see that the holder is alive.
+   */
   readonly renewals: number;
 }
 
@@ -65,7 +74,10 @@ export async function writeRecord(file: FileHandle, record: LockRecord): Promise
   await file.write(line, 0, RECORD_BYTES, 0);
 }
 
-/** Reads lock.json. It opens the file each time, because only then does a network file system show the changes of other hosts. */
+/**
+ * Reads lock.json. It opens the file each time, because only then does a network file system show the
+ * changes of other hosts.
+ */
 export async function readLock(directory: string): Promise<LockFile> {
   try {
     const text = await readFile(path.join(directory, LOCK_FILE), 'utf8');
@@ -76,7 +88,9 @@ export async function readLock(directory: string): Promise<LockFile> {
   }
 }
 
-/** Parses the first line. Returns null unless it is JSON with a token and a state. The other fields are not validated. */
+/**
+ * Parses the first line. Returns null unless it is JSON with a token and a state. The other fields are not validated.
+ */
 export function parseRecord(text: string): LockRecord | null {
   try {
     const { lock } = JSON.parse(text.split('\n', 1).join()) as { readonly lock?: LockRecord };

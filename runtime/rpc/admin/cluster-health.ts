@@ -28,7 +28,9 @@ interface Problem {
   readonly message: string;
 }
 
-/** The newest leader that any healthy node knows. `leader` is its node id, and `voters` is the number of voting members. */
+/**
+ * The newest leader that any healthy node knows. `leader` is its node id, and `voters` is the number of voting members.
+ */
 interface Leadership {
   readonly leader: number;
   readonly term: number;
@@ -80,7 +82,10 @@ export function healthText({
   return `available: ${counted}; one more failure stops writes`;
 }
 
-/** Returns true if a node has stopped taking part in Raft. The role and the leader that it reports may then be out of date. */
+/**
+ * Returns true if a node has stopped taking part in Raft. The role and the leader that it reports may
+ * then be out of date.
+ */
 export function isHalted({ problem }: Pick<NodeState, 'problem'>): boolean {
   return problem === 'disk-full' || problem === 'failed' || problem === 'unreadable-entry';
 }
@@ -117,7 +122,10 @@ function reportedProblem({ state }: ReportedNode): Problem | null {
   return { code: state.problem, message: state.problemText };
 }
 
-/** Reports that the node's data differs from another node's. The node stays healthy until a majority finds its data wrong. */
+/**
+ * Reports that the node's data differs from another node's. The node stays healthy until a majority
+ * finds its data wrong.
+ */
 function checkStateDifference(node: ReportedNode): Problem | null {
   const message = checkConnection(node) === null ? node.state?.stateDifference : undefined;
   return message === undefined ? null : { code: 'state-differs', message };

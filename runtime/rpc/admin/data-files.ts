@@ -1,6 +1,6 @@
 /**
- * Lists and reads the files of a data directory for the dashboard. The path comes from the network, so only the file names that
- * the storage uses are allowed. Password hashes (verifiers) are redacted.
+ * Lists and reads the files of a data directory for the dashboard. The path comes from the network,
+ * so only the file names that the storage uses are allowed. Password hashes (verifiers) are redacted.
  */
 import { constants } from 'node:fs';
 import { open, readdir, stat } from 'node:fs/promises';

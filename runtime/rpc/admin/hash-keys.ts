@@ -11,7 +11,9 @@ import { callerOf, metadataOf } from '../caller.js';
 
 /** This timeout is long enough to hash the largest store. */
 const HASH_MS_MAX = 300_000;
-/** The node gets this fraction of the caller's timeout. So there is time left to report that the node did not answer. */
+/**
+ * The node gets this fraction of the caller's timeout. So there is time left to report that the node did not answer.
+ */
 const TIMEOUT_FRACTION = 0.9;
 /** The limit for concurrent forwarded calls, because each call opens a connection. */
 export const FORWARDED_MAX = 32;

@@ -18,7 +18,9 @@ import { openClient } from '../transport/open-client.js';
 
 const TIMEOUT_MS = 5_000;
 
-/** A connection to one node. The caller must close it. Errors have the node's message, and its gRPC status as `cause`. */
+/**
+ * A connection to one node. The caller must close it. Errors have the node's message, and its gRPC status as `cause`.
+ */
 export class NodeObserver {
   readonly #client: ObserverClient;
   readonly #token: string | undefined;

@@ -1,7 +1,8 @@
 /**
- * Encodes and decodes the messages of an envelope stream: one gRPC call that carries batches of requests and replies. The
- * generated code for envelope.proto does most of the work. This file adds deduplication: if consecutive items of a batch have the
- * same caller or payload, that value is sent only once. `greeting` and `welcome` are the two handshake messages.
+ * Encodes and decodes the messages of an envelope stream: one gRPC call that carries batches of requests and replies.
+ * The generated code for envelope.proto does most of the work. This file adds deduplication:
+ * if consecutive items of a batch have the same caller or payload, that value is sent only once.
+ * `greeting` and `welcome` are the two handshake messages.
  */
 import { MalformedMessage } from '#core/protobuf/index.js';
 import {
@@ -59,8 +60,8 @@ export function encodeReplies(replies: readonly Reply[], emit: (batch: Buffer) =
 }
 
 /**
- * Like `encodeReplies`, but sends a repeated payload only once, and a long payload without a copy. The receiver must opt
- * in.
+ * Like `encodeReplies`, but sends a repeated payload only once, and a long payload without a copy.
+ * The receiver must opt in.
  */
 export function encodeSharedReplies(
   originalReplies: readonly Reply[],

@@ -1,7 +1,7 @@
 /**
- * Opens an envelope stream: one gRPC call that carries batches of requests and replies. The client library opens a stream
- * to a proxy or node, and a proxy opens a stream to each node. In the handshake, the caller sends a `Greeting` and the
- * server a `Welcome`.
+ * Opens an envelope stream: one gRPC call that carries batches of requests and replies.
+ * The client library opens a stream to a proxy or node, and a proxy opens a stream to each node.
+ * In the handshake, the caller sends a `Greeting` and the server a `Welcome`.
  */
 import { status } from '@grpc/grpc-js';
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';

@@ -16,8 +16,8 @@ const UTF8_BYTES_PER_UNIT = 3;
 const isUint32 = (value: number): boolean => value >>> 0 === value;
 
 /**
- * Returns the reply, with a long error text truncated. Returns an error reply instead if the reply is too large or has an
- * invalid number.
+ * Returns the reply, with a long error text truncated. Returns an error reply instead if the reply is too large or
+ * has an invalid number.
  */
 export function sendable(reply: Reply): Reply {
   const { id, payload, position, message, number, servedBy, leader, session } = reply;

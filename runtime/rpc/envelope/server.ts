@@ -71,7 +71,8 @@ function serveCall(
   greetingTimeoutMs: number,
 ): void {
   /**
-   * The limit for requests in flight, and therefore also for the requests in one message. The handshake sets this limit.
+   * The limit for requests in flight, and therefore also for the requests in one message.
+   * The handshake sets this limit.
    */
   let requestsMax = 0;
   let encode: typeof encodeSharedReplies = encodeReplies;

@@ -1,6 +1,7 @@
 /**
- * The trust boundary of an envelope stream. The envelope of a request names its caller, and a sender can write anything there.
- * `ClientStreams` replaces these claims with what the connection proves, so all later code can trust the envelope.
+ * The trust boundary of an envelope stream. The envelope of a request names its caller,
+ * and a sender can write anything there. `ClientStreams` replaces these claims with what the connection proves,
+ * so all later code can trust the envelope.
  */
 import { isIP } from 'node:net';
 import { ANONYMOUS, type Caller, type Request } from '#core/envelope/frames.js';
@@ -14,7 +15,10 @@ import { boundedToken } from '../caller.js';
  */
 export type Sender = 'client' | 'proxy' | 'plaintext-proxy';
 
-/** Overwrites the callers of the requests in place. `connection` has the address and the certificate of the sender itself. */
+/**
+ * Overwrites the callers of the requests in place. `connection` has the address and the certificate
+ * of the sender itself.
+ */
 export function sanitizeCallers(
   requests: readonly Request[],
   sender: Sender,

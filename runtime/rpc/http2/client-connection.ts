@@ -68,7 +68,10 @@ class CallError extends Error implements CallStatus {
 }
 
 const TICK_MS = 1_000;
-/** A message buffer may be this many times larger than the bytes received so far. It is high because a client trusts its server. */
+/**
+ * A message buffer may be this many times larger than the bytes received so far.
+ * It is high because a client trusts its server.
+ */
 const RESPONSE_BUFFER_FACTOR = 64;
 const NO_FIELDS: readonly Field[] = [];
 const NO_STATUS: CallStatus = {
@@ -96,7 +99,8 @@ export class ClientConnection extends Connection {
   readonly #onReceiving: () => void;
 
   /**
-   * Connects to `address` (`host:port`). Calls may begin at once. If the connection fails, the calls end as UNAVAILABLE.
+   * Connects to `address` (`host:port`). Calls may begin at once. If the connection fails,
+   * the calls end as UNAVAILABLE.
    */
   constructor(address: string, options: ClientOptions = {}) {
     const {
@@ -254,8 +258,8 @@ export class ClientConnection extends Connection {
   }
 
   /**
-   * Stops the keepalive clock while there is no call, because etcd closes an idle connection that sends PINGs. The clock
-   * also stops while a long response arrives, because the answer to a PING waits behind that response.
+   * Stops the keepalive clock while there is no call, because etcd closes an idle connection that sends PINGs.
+   * The clock also stops while a long response arrives, because the answer to a PING waits behind that response.
    */
   protected override tick(ms: number): void {
     this.#handshakeMsLeft -= ms;
@@ -311,8 +315,8 @@ interface HeaderBlock {
 }
 
 /**
- * The limit for open streams. It applies even if the server has no limit, because headers have no flow control and would
- * fill the output buffer.
+ * The limit for open streams. It applies even if the server has no limit, because headers have no flow control and
+ * would fill the output buffer.
  */
 const STREAMS_MAX = 1_024;
 
@@ -350,10 +354,15 @@ class ClientCall implements StreamListener {
   }
 }
 
-/** Plaintext connections share this buffer. A new buffer for each read would cause frequent full garbage collections. */
+/**
+ * Plaintext connections share this buffer. A new buffer for each read would cause frequent full garbage collections.
+ */
 const READ_BUFFER = Buffer.allocUnsafeSlow(256 * 1024);
 
-/** Emits bytes of the reused read buffer, or queues a copy while the socket is paused. `true` tells Node to keep reading. */
+/**
+ * Emits bytes of the reused read buffer, or queues a copy while the socket is paused.
+ * `true` tells Node to keep reading.
+ */
 function emitBorrowed(socket: Socket, bytes: Buffer): true {
   if (socket.isPaused() || socket.readableLength > 0) socket.push(Buffer.from(bytes));
   else socket.emit(BORROWED_DATA, bytes);
@@ -375,7 +384,8 @@ function dial(address: string, tls: ClientTlsOptions, names: HostNames): Socket 
   };
   try {
     if (host === '' || port === 0) throw new Error(`'${address}' is not host:port`);
-    // A TLS socket needs its own buffer, because it may deliver a record while another socket's bytes are being handled.
+    // A TLS socket needs its own buffer, because it may deliver a record while another socket's
+    // bytes are being handled.
     const buffer = tls === null ? READ_BUFFER : Buffer.allocUnsafeSlow(FRAME_BYTES_MAX);
     const onread = {
       buffer,

@@ -39,19 +39,25 @@ export interface Http2Limits {
   readonly keepaliveTimeoutMs: number;
 }
 
-/** A socket emits this event in place of `data` if it reuses its read buffer. The bytes are valid only during the event. */
+/**
+ * A socket emits this event in place of `data` if it reuses its read buffer. The bytes are valid only during the event.
+ */
 export const BORROWED_DATA = 'lentData';
 
 /** While the output buffer holds this many bytes, messages wait in their streams. */
 const CONGESTED_BYTES = 256 * 1024;
-/** Only DATA has flow control. So if this much output waits for the other side, the connection stops reading its frames. */
+/**
+ * Only DATA has flow control. So if this much output waits for the other side, the connection stops reading its frames.
+ */
 const UNSENT_BYTES_MAX = 8 * CONGESTED_BYTES;
 /**
  * A turn (the work before the connection yields to the event loop) ends after the socket read that reaches this many
  * frames. A header block counts once for each 64 bytes.
  */
 const FRAMES_PER_TURN = 4_096;
-/** The hard limit, which ends a turn even in the middle of one socket read. Charging this amount ends the turn at once. */
+/**
+ * The hard limit, which ends a turn even in the middle of one socket read. Charging this amount ends the turn at once.
+ */
 const FRAMES_PER_TURN_MAX = 2 * FRAMES_PER_TURN;
 /** A turn also ends after TURN_MS. To save clock reads, the time is not checked after DATA frames below this size. */
 const LONG_FRAME_BYTES = 1_024;
@@ -137,7 +143,10 @@ export abstract class Connection implements StreamConnection {
    * ConnectionError.
    */
   protected abstract handleControl(frame: FrameReader): void;
-  /** A stream no longer counts as open. `wasAborted` says that the other side reset it, or broke its rules, before its end. */
+  /**
+   * A stream no longer counts as open. `wasAborted` says that the other side reset it, or broke its
+   * rules, before its end.
+   */
   protected abstract onStreamRemoved(stream: Stream, wasAborted: boolean): void;
   abstract mayOpenWindow(stream: Stream): boolean;
   abstract finished(stream: Stream): void;
@@ -275,7 +284,8 @@ export abstract class Connection implements StreamConnection {
       stream.hasReceivedEnd = isLast;
       stream.receive(bytes, start, end, this.#reader.isBorrowed);
     } else if (isLast) this.remove(stream, null);
-    // The call has ended, so discard the data. Keep the window open: some clients read only after they have sent everything.
+    // The call has ended, so discard the data. Keep the window open: some clients read only after they
+    // have sent everything.
     else stream.openWindow();
   }
 
@@ -367,9 +377,9 @@ export abstract class Connection implements StreamConnection {
   }
 
   /**
-   * gRPC for Go sends a PING after almost every message, to estimate the bandwidth. An answer in a packet of its own
-   * would double the writes of a busy connection. So the answer waits briefly for other frames, as acknowledgements do in
-   * TCP.
+   * gRPC for Go sends a PING after almost every message, to estimate the bandwidth.
+   * An answer in a packet of its own would double the writes of a busy connection.
+   * So the answer waits briefly for other frames, as acknowledgements do in TCP.
    */
   #acknowledgePing(content: Buffer): void {
     this.#output.add(FrameType.ping, Flag.ack, 0, content);

@@ -18,7 +18,9 @@ import {
 /** nghttp2 has the same limit against floods of CONTINUATION frames (CVE-2024-28182). */
 const CONTINUATIONS_MAX = 8;
 
-/** The reader is a cursor: after `next` has returned true, its fields describe one frame. So a frame allocates nothing. */
+/**
+ * The reader is a cursor: after `next` has returned true, its fields describe one frame. So a frame allocates nothing.
+ */
 export class FrameReader {
   type = 0;
   flags = 0;
@@ -48,8 +50,8 @@ export class FrameReader {
   }
 
   /**
-   * Adds received bytes. Call it only after `next` has returned false, or after `takeRest`. If `isBorrowed` is true, the
-   * reader keeps no view of `bytes` beyond that point.
+   * Adds received bytes. Call it only after `next` has returned false, or after `takeRest`.
+   * If `isBorrowed` is true, the reader keeps no view of `bytes` beyond that point.
    */
   add(bytes: Buffer, isBorrowed = false): void {
     const hasPartialFrame = this.#input.length > 0;
@@ -65,7 +67,9 @@ export class FrameReader {
     return this.isBorrowed ? Buffer.from(input.subarray(offset)) : input.subarray(offset);
   }
 
-  /** Moves to the next frame, or returns false if none is complete. Throws a ConnectionError if the frame is malformed. */
+  /**
+   * Moves to the next frame, or returns false if none is complete. Throws a ConnectionError if the frame is malformed.
+   */
   next(): boolean {
     while (this.#readFrame()) {
       const isPartialBlock =
@@ -126,7 +130,8 @@ export class FrameReader {
   }
 
   /**
-   * Returns true if, with this frame, the header block is complete. The reader then shows the block as one HEADERS frame.
+   * Returns true if, with this frame, the header block is complete. The reader then shows the block
+   * as one HEADERS frame.
    */
   #joinHeaderBlock(): boolean {
     const expected = this.#partialBlock === null ? FrameType.headers : FrameType.continuation;

@@ -1,6 +1,6 @@
 /**
- * The frame format of HTTP/2 (RFC 9113, sections 4, 6 and 7): its constants, the checks for received frames, and a buffer
- * that encodes outgoing frames. Both sides of our own HTTP/2 build on it.
+ * The frame format of HTTP/2 (RFC 9113, sections 4, 6 and 7): its constants, the checks for received frames,
+ * and a buffer that encodes outgoing frames. Both sides of our own HTTP/2 build on it.
  */
 
 export const FrameType = {
@@ -88,8 +88,8 @@ export class FrameBuffer {
   }
 
   /**
-   * Like `begin`, but extends the newest frame if that frame has data of the same stream, and has room. Each frame costs
-   * the receiver CPU time, and one event can cause thousands of small messages.
+   * Like `begin`, but extends the newest frame if that frame has data of the same stream, and has room.
+   * Each frame costs the receiver CPU time, and one event can cause thousands of small messages.
    */
   beginData(flags: number, streamId: number, payloadBytes: number): number {
     const at = this.#lastFrameAt;

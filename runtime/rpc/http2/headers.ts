@@ -146,7 +146,9 @@ function isValidField(name: string, value: string): boolean {
   return HEADER_NAME.test(name) && !HTTP_1_HEADERS.has(name) && !FORBIDDEN_IN_VALUE.test(value);
 }
 
-/** Ignores fields that HTTP allows and gRPC does not, as grpc-js does. Unlike grpc-js, it never splits values at commas. */
+/**
+ * Ignores fields that HTTP allows and gRPC does not, as grpc-js does. Unlike grpc-js, it never splits values at commas.
+ */
 function addMetadata(metadata: Metadata, name: string, value: string): void {
   if (!METADATA_NAME.test(name) || !METADATA_VALUE.test(value)) return;
   metadata.add(name, name.endsWith('-bin') ? Buffer.from(value, 'base64') : value);

@@ -1,6 +1,6 @@
 /**
- * HPACK, the header compression of HTTP/2 (RFC 7541), for both sides of our own connections. The decoder is complete. The
- * encoder uses no dynamic table, so a block that was encoded once can be sent again on any connection.
+ * HPACK, the header compression of HTTP/2 (RFC 7541), for both sides of our own connections. The decoder is complete.
+ * The encoder uses no dynamic table, so a block that was encoded once can be sent again on any connection.
  */
 import { ConnectionError, ErrorCode, NO_BYTES } from './frames.js';
 import { CODE_BITS, STATIC_TABLE, type Field } from './hpack-tables.js';
@@ -15,8 +15,8 @@ const CACHED_BLOCKS_MAX = 4;
 const CACHED_BYTES_MAX = 512;
 
 /**
- * The high bits of an entry's first byte give the type of that entry in a block (section 6). The remaining bits begin an
- * integer.
+ * The high bits of an entry's first byte give the type of that entry in a block (section 6).
+ * The remaining bits begin an integer.
  */
 const INDEXED_FIELD = 0b1000_0000;
 const LITERAL_WITH_INDEXING = 0b0100_0000;
@@ -52,7 +52,10 @@ export class HeaderDecoder<Result> {
   #offset = 0;
   #end = 0;
 
-  /** `interpret` converts the fields of a block to the result of `decode`. Results are cached, so callers must not modify them. */
+  /**
+   * `interpret` converts the fields of a block to the result of `decode`. Results are cached,
+   * so callers must not modify them.
+   */
   constructor(listBytesMax: number, interpret: (fields: readonly Field[]) => Result) {
     this.#listBytesMax = listBytesMax;
     this.#interpret = interpret;
@@ -133,7 +136,9 @@ export class HeaderDecoder<Result> {
     this.#cache = [];
   }
 
-  /** Reads an integer from the last `bits` of a byte, and from further bytes if the integer does not fit (section 5.1). */
+  /**
+   * Reads an integer from the last `bits` of a byte, and from further bytes if the integer does not fit (section 5.1).
+   */
   #readInteger(bits: number): number {
     const max = (1 << bits) - 1;
     let value = this.#readByte() & max;

@@ -1,6 +1,6 @@
 /**
- * Adapts a stream of our own HTTP/2 for `HttpBridge`. `ServerConnection` uses it for requests that are not gRPC, such as
- * those for the JSON gateway. Their bodies are plain bytes, without the framing of gRPC messages.
+ * Adapts a stream of our own HTTP/2 for `HttpBridge`. `ServerConnection` uses it for requests that are not gRPC,
+ * such as those for the JSON gateway. Their bodies are plain bytes, without the framing of gRPC messages.
  */
 import { Duplex } from 'node:stream';
 import { CallMemory } from '../limits/call-memory.js';
@@ -10,7 +10,10 @@ import { encodeFields, type Field } from './hpack.js';
 import type { CallOrigin } from './server-call.js';
 import type { Stream } from './stream.js';
 
-/** Wraps a stream with the request headers `fields`. Calls `reset` if the body is destroyed before the response is complete. */
+/**
+ * Wraps a stream with the request headers `fields`. Calls `reset` if the body is destroyed before the
+ * response is complete.
+ */
 export function httpExchange(
   origin: CallOrigin,
   stream: Stream,

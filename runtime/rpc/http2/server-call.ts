@@ -1,6 +1,7 @@
 /**
- * One gRPC call at a server that uses our own HTTP/2. It decodes the requests, runs the handler, and sends the responses
- * and the status. Handlers are written for grpc-js, so these classes imitate its call objects, with the same error texts.
+ * One gRPC call at a server that uses our own HTTP/2. It decodes the requests, runs the handler,
+ * and sends the responses and the status. Handlers are written for grpc-js, so these classes imitate its call objects,
+ * with the same error texts.
  */
 import process from 'node:process';
 import { Duplex } from 'node:stream';
@@ -17,7 +18,10 @@ import type { CallStatus, StreamConnection, Stream, StreamListener } from './str
 type HandlerError = Partial<CallStatus> & { readonly message?: string };
 type Respond = (error: HandlerError | null, response?: unknown, metadata?: Metadata) => void;
 
-/** Returns a clearer error for a unary request that gRPC has refused as too large or malformed, or null to keep the error. */
+/**
+ * Returns a clearer error for a unary request that gRPC has refused as too large or malformed,
+ * or null to keep the error.
+ */
 export type Explain = (refusal: CallStatus) => UnaryError | null;
 
 export interface Method {
@@ -131,8 +135,8 @@ export class ServerCall implements StreamListener {
   }
 
   /**
-   * A client interleaves the frames of its requests. So flow control must hold back a large request until the server has
-   * reserved memory for it.
+   * A client interleaves the frames of its requests. So flow control must hold back a large request until the server
+   * has reserved memory for it.
    */
   mayOpenWindow(): boolean {
     const stream = this.#stream;
@@ -327,9 +331,9 @@ export class StreamingCall extends Duplex {
   }
 
   /**
-   * Hands the HTTP/2 stream to a handler that has its own codec and queue. The handler gets the messages as bytes, writes
-   * to the returned stream, and must limit the size of its messages. This object then only ends the call, and reports its
-   * end.
+   * Hands the HTTP/2 stream to a handler that has its own codec and queue. The handler gets the messages as bytes,
+   * writes to the returned stream, and must limit the size of its messages. This object then only ends the call,
+   * and reports its end.
    */
   takeStream(reader: Pick<StreamListener, 'received' | 'halfClosed'>): Stream {
     const call = this.#call;
@@ -353,7 +357,10 @@ export class StreamingCall extends Duplex {
     return this.#call.refuse();
   }
 
-  /** Makes the client use its other addresses for some seconds (`ReconnectDelay`). The open calls of its connection continue. */
+  /**
+   * Makes the client use its other addresses for some seconds (`ReconnectDelay`).
+   * The open calls of its connection continue.
+   */
   sendAway(): void {
     this.#call.sendAway();
   }

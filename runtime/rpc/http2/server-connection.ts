@@ -143,7 +143,9 @@ export class ServerConnection extends Connection implements CallOrigin {
     if (this.streams.get(id) !== undefined) this.reset(id, ErrorCode.enhanceYourCalm, null);
   }
 
-  /** Frees the file descriptor for a new connection. The GOAWAY lets the client retry the calls that have not arrived. */
+  /**
+   * Frees the file descriptor for a new connection. The GOAWAY lets the client retry the calls that have not arrived.
+   */
   #closeForNewConnection(reason: string): void {
     this.output().addGoAway(
       Math.min(this.#acceptedStreamIdMax, this.lastStreamId),
@@ -166,7 +168,9 @@ export class ServerConnection extends Connection implements CallOrigin {
     this.drain();
   }
 
-  /** Resets the stream so that the client retries, but only every second time, so that a retry here gets a real status. */
+  /**
+   * Resets the stream so that the client retries, but only every second time, so that a retry here gets a real status.
+   */
   refuse({ id }: Stream): boolean {
     this.#refusedLastTime = !this.#refusedLastTime;
     if (this.#refusedLastTime) this.reset(id, ErrorCode.refusedStream, null);
@@ -201,15 +205,18 @@ export class ServerConnection extends Connection implements CallOrigin {
   }
 
   /**
-   * Clients retry the calls after the last stream in a GOAWAY. So the GOAWAY must cover every stream that may have had an
-   * effect.
+   * Clients retry the calls after the last stream in a GOAWAY. So the GOAWAY must cover every stream that
+   * may have had an effect.
    */
   protected override goAway(code: number, details: string): void {
     if (!this.isClosed) this.#events.reportAbuse(details);
     super.goAway(code, details, Math.min(this.#acceptedStreamIdMax, this.lastStreamId));
   }
 
-  /** Closes the connection, whose state is now unreliable. Errors of handlers are caught elsewhere, and never arrive here. */
+  /**
+   * Closes the connection, whose state is now unreliable. Errors of handlers are caught elsewhere,
+   * and never arrive here.
+   */
   protected override handleInternalError(error: unknown): void {
     requestErrors.add('grpc', 'a frame', error);
     this.goAway(ErrorCode.internal, INTERNAL_ERROR);

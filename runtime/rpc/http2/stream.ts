@@ -1,7 +1,7 @@
 /**
- * One stream of our own HTTP/2, on a client or a server. It carries the messages of one gRPC call in both directions: it
- * splits outgoing messages into DATA frames as flow control allows, and joins incoming frames into messages for its
- * listener. Sources: RFC 9113, sections 5.1 and 5.2; "gRPC over HTTP2" (PROTOCOL-HTTP2.md of gRPC).
+ * One stream of our own HTTP/2, on a client or a server. It carries the messages of one gRPC call in both directions:
+ * it splits outgoing messages into DATA frames as flow control allows, and joins incoming frames into messages for
+ * its listener. Sources: RFC 9113, sections 5.1 and 5.2; "gRPC over HTTP2" (PROTOCOL-HTTP2.md of gRPC).
  */
 import { performance } from 'node:perf_hooks';
 import { status, type Metadata } from '@grpc/grpc-js';
@@ -137,8 +137,8 @@ export class Stream {
   }
 
   /**
-   * Sends a message. `sent` is called when the whole message has passed flow control, which may be at once, and never if
-   * the stream breaks. A client sets `isLast` to end its half of the stream.
+   * Sends a message. `sent` is called when the whole message has passed flow control, which may be at once,
+   * and never if the stream breaks. A client sets `isLast` to end its half of the stream.
    */
   write(message: EncodedMessage, sent: (() => void) | null, isLast = false): void {
     if (this.listener === null || this.#trailers !== null) return;
@@ -188,7 +188,9 @@ export class Stream {
     this.#recordSent(0, true);
   }
 
-  /** Sends one frame from the send queue. Returns false if the queue is empty, or the window of this stream is used up. */
+  /**
+   * Sends one frame from the send queue. Returns false if the queue is empty, or the window of this stream is used up.
+   */
   sendFrame(): boolean {
     const chunk = this.#firstUnsent;
     if (chunk === null || this.sendWindow <= 0) return false;
@@ -225,8 +227,8 @@ export class Stream {
   }
 
   /**
-   * Takes the content of a DATA frame. The connection has set `receiveWindow` and `hasReceivedEnd` before. `isBorrowed` says
-   * that the socket will reuse `bytes`.
+   * Takes the content of a DATA frame. The connection has set `receiveWindow` and `hasReceivedEnd` before.
+   * `isBorrowed` says that the socket will reuse `bytes`.
    */
   receive(bytes: Buffer, start: number, end: number, isBorrowed = false): void {
     // Deliver without a copy if no earlier bytes wait, and the listener may keep views of `bytes`.
@@ -274,7 +276,10 @@ export class Stream {
     this.#connection.finished(this);
   }
 
-  /** Buffers undelivered bytes. The buffer grows with the bytes that have arrived, because a prefix may claim any length. */
+  /**
+   * Buffers undelivered bytes. The buffer grows with the bytes that have arrived, because a prefix
+   * may claim any length.
+   */
   #appendToBuffer(bytes: Buffer, start: number, end: number): void {
     if (this.#end + end - start > this.#receiveBuffer.length) {
       const keptBytes = this.#end - this.#start;
@@ -361,7 +366,10 @@ export class Stream {
     return offset;
   }
 
-  /** Delivers a body that is not gRPC. The chunks are small, because a delivered chunk no longer counts in the memory limit. */
+  /**
+   * Delivers a body that is not gRPC. The chunks are small, because a delivered chunk no longer counts
+   * in the memory limit.
+   */
   #deliverBytes(bytes: Buffer, start: number, end: number): number {
     let offset = start;
     while (offset < end && !this.#isPaused && !this.#isDeliveryBlocked && this.#isActive) {

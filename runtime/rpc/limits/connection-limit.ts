@@ -13,7 +13,10 @@ export interface ConnectionLimits {
 
 /** The slot of one connection. A new connection counts as idle. */
 export interface Slot {
-  /** Closes the connection when it is evicted. The HTTP/2 layer replaces this function with one that sends the reason first. */
+  /**
+   * Closes the connection when it is evicted. The HTTP/2 layer replaces this function with one that
+   * sends the reason first.
+   */
   close: (reason: string) => void;
   /** A connection is idle if it has no open call. */
   setIdle(isIdle: boolean): void;
@@ -80,8 +83,8 @@ export class ConnectionLimit {
   }
 
   /**
-   * Chooses a connection of the address with the most connections, so that a flood evicts itself. If no address has more
-   * than FEW_CONNECTIONS, chooses the oldest idle connection.
+   * Chooses a connection of the address with the most connections, so that a flood evicts itself.
+   * If no address has more than FEW_CONNECTIONS, chooses the oldest idle connection.
    */
   #chooseVictim(address: string): Slot | undefined {
     const [largestGroup] = this.#groupsBySize.at(-1) ?? [];
@@ -90,7 +93,8 @@ export class ConnectionLimit {
       return oldestIdle;
     const [idle] = largestGroup.idle;
     const [busy] = largestGroup.busy;
-    // Evict a busy connection only if its address has at least two connections more than the address of the new connection.
+    // Evict a busy connection only if its address has at least two connections more than the address
+    // of the new connection.
     return (
       idle ??
       (countConnections(largestGroup) > countConnections(this.#groups.get(address)) + 1

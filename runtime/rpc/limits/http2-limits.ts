@@ -28,21 +28,25 @@ export interface ServerContext {
 /** How long a client may keep its half of a stream open after the response is complete. */
 export const HALF_CLOSED_TIMEOUT_MS = 1_000;
 /**
- * A client makes progress only if it reads at least this fraction of the queued bytes. So a very slow reader cannot hold
- * much memory for long.
+ * A client makes progress only if it reads at least this fraction of the queued bytes.
+ * So a very slow reader cannot hold much memory for long.
  */
 export const PROGRESS_FRACTION = 1 / 8;
 const FRAME_BURST = 500;
 const FRAMES_PER_SECOND = 50;
-/** The sent bytes that allow one extra PING. This exceeds the 17 bytes of a PING's ack, so acks alone cannot sustain a flood. */
+/**
+ * The sent bytes that allow one extra PING. This exceeds the 17 bytes of a PING's ack, so acks alone
+ * cannot sustain a flood.
+ */
 const SENT_BYTES_PER_PING = 30;
 
 /** The standard GOAWAY text that makes gRPC clients lower their PING rate. */
 export const TOO_MANY_PINGS = 'too_many_pings';
 
 /**
- * Limits the rate of control frames, such as PING and SETTINGS, with a token bucket: each frame takes one token. Go clients may
- * send a PING after every response to measure the bandwidth. So finished calls and sent bytes add tokens too.
+ * Limits the rate of control frames, such as PING and SETTINGS, with a token bucket: each frame takes one token.
+ * Go clients may send a PING after every response to measure the bandwidth. So finished calls and sent
+ * bytes add tokens too.
  */
 export class ControlFrameLimiter {
   readonly #tokens = new TokenBucket(FRAME_BURST, FRAMES_PER_SECOND, performance.now());

@@ -1,6 +1,6 @@
 /**
- * Connects the ports to the pool `ClientMemory`. This file has the estimates for connections and calls, and the rule for a
- * stalled reader, which is a client that has stopped reading its responses.
+ * Connects the ports to the pool `ClientMemory`. This file has the estimates for connections and calls,
+ * and the rule for a stalled reader, which is a client that has stopped reading its responses.
  */
 import type { Socket } from 'node:net';
 import type { ClientMemory, MemoryUse, Reservation } from '#core/memory/client-memory.js';
@@ -10,7 +10,10 @@ import { findSlot } from './connection-limit.js';
 /** The estimated memory of a quiet connection, with its socket in the kernel. */
 const CONNECTION_BYTES = 16 * 1024;
 const TLS_CONNECTION_BYTES = 64 * 1024;
-/** The estimated memory of an open call without its messages. It covers the largest case: a watch that is proxied to etcd. */
+/**
+ * The estimated memory of an open call without its messages. It covers the largest case:
+ * a watch that is proxied to etcd.
+ */
 export const CALL_BYTES = 16 * 1024;
 /**
  * A port counts at most this many unsent bytes of a call. A handler reserves the memory for a larger response before
@@ -57,8 +60,8 @@ export function mustEndStalledReaders(memory: ClientMemory): boolean {
 }
 
 /**
- * Counts bytes that wait for a reader of HTTP/1.1, until the returned function is called. Closes the socket if memory is
- * short.
+ * Counts bytes that wait for a reader of HTTP/1.1, until the returned function is called.
+ * Closes the socket if memory is short.
  */
 export function countUnsent(
   { memory, stallTimeoutMs }: PortMemory,

@@ -1,6 +1,7 @@
 /**
- * Encodes and decodes the messages between nodes with the code that ts-proto generates from peer.proto. Anybody who reaches the
- * peer port can send bytes, so their structure and their cost in memory are checked before they are decoded.
+ * Encodes and decodes the messages between nodes with the code that ts-proto generates from peer.proto.
+ * Anybody who reaches the peer port can send bytes, so their structure and their cost in memory are checked
+ * before they are decoded.
  */
 import { PeerGreeting, PeerMessage, PeerMessages } from '#proto/generated/relevo/v1/peer.js';
 import { decodedBytes, shapeOfType } from '#core/admission/message-cost.js';

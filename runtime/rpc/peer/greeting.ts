@@ -1,6 +1,6 @@
 /**
- * Checks the greeting of another node, which is the first message in each direction of a stream between nodes. Both ends
- * run this check, so that a node with the wrong cluster, id or protocol version never takes part in Raft.
+ * Checks the greeting of another node, which is the first message in each direction of a stream between nodes.
+ * Both ends run this check, so that a node with the wrong cluster, id or protocol version never takes part in Raft.
  */
 import type { PeerGreeting } from '#proto/generated/relevo/v1/peer.js';
 import { protocolProblem } from '#core/identity/versions.js';
@@ -8,8 +8,8 @@ import { shortenNodeList } from '../../config/node-list.js';
 import { escapeControl } from '#core/text/safe-text.js';
 
 /**
- * Compares the greetings of two nodes. Returns a sentence that names both values and the remedy, or null if they
- * match. The caller must check the id of the peer's data directory, because this function does not know the previous id.
+ * Compares the greetings of two nodes. Returns a sentence that names both values and the remedy, or null if they match.
+ * The caller must check the id of the peer's data directory, because this function does not know the previous id.
  */
 export function greetingMismatch(received: PeerGreeting, ours: PeerGreeting): string | null {
   const theirs = sanitize(received);
@@ -45,8 +45,8 @@ export function greetingMismatch(received: PeerGreeting, ours: PeerGreeting): st
 }
 
 /**
- * Returns true if two lists have the same ids and addresses, but arranged differently. Two hosts could then use the same node
- * id, and both get the vote for that id. Other differences are normal after a membership change.
+ * Returns true if two lists have the same ids and addresses, but arranged differently. Two hosts could then use the
+ * same node id, and both get the vote for that id. Other differences are normal after a membership change.
  */
 function isReordered(theirList: string, ourList: string): boolean {
   const sorted = (list: string): string => list.split(/[=,]/).sort().join();
@@ -56,7 +56,8 @@ function isReordered(theirList: string, ourList: string): boolean {
 /** Describes how the setting NODES differs between the two nodes. Returns null if both have the same list. */
 function describeListDifference(theirs: PeerGreeting, ours: PeerGreeting): string | null {
   if (theirs.nodeList === ours.nodeList) return null;
-  // Identify each node by its host (the address without ports), because two nodes with different lists may share a name.
+  // Identify each node by its host (the address without ports), because two nodes with different
+  // lists may share a name.
   const [theirList, ourList] = [theirs, ours].map(
     ({ nodeList, address, name }) =>
       `${shortenNodeList(nodeList)} on ${address.replace(/:[\d/]+$/, '') || name}`,

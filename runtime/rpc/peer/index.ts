@@ -1,6 +1,6 @@
 /**
- * What a node needs to exchange Raft's messages with its peers, over grpc-js. Each node opens its own stream to each peer
- * (`PeerLink`) and sends only on that stream. The node receives on the streams that the peers open (`servePeers`).
+ * What a node needs to exchange Raft's messages with its peers, over grpc-js. Each node opens its own stream to each
+ * peer (`PeerLink`) and sends only on that stream. The node receives on the streams that the peers open (`servePeers`).
  */
 export { PEER_PORT_LIMITS, PeerPort } from './port.js';
 export { logRejections } from '../server/rejection-log.js';

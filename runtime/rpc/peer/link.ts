@@ -285,7 +285,10 @@ export class PeerLink {
   }
 }
 
-/** Returns true if another quick reconnect is useless: the port is closed, the peer rejects us, or the attempt timed out. */
+/**
+ * Returns true if another quick reconnect is useless: the port is closed, the peer rejects us,
+ * or the attempt timed out.
+ */
 function isConclusive({ refused, rejected, timedOut }: StreamEnd): boolean {
   return refused || rejected || timedOut;
 }

@@ -93,8 +93,8 @@ export class PeerPort {
   };
 
   /**
-   * Returns the node id in the caller's certificate: `any` for a node's certificate without an id, and null if the caller
-   * is not a node.
+   * Returns the node id in the caller's certificate: `any` for a node's certificate without an id,
+   * and null if the caller is not a node.
    */
   certifiedNode(peer: string): CertificateNames['nodeId'] {
     const socket = this.#connections.get(peer)?.socket;
@@ -102,8 +102,8 @@ export class PeerPort {
   }
 
   /**
-   * Call it when a peer was accepted. A full port then closes other connections first, and `onProgress` reports arriving
-   * bytes.
+   * Call it when a peer was accepted. A full port then closes other connections first, and `onProgress`
+   * reports arriving bytes.
    */
   markPeer(peer: string, onProgress: () => void): void {
     const connection = this.#connections.get(peer);
@@ -112,7 +112,9 @@ export class PeerPort {
     connection.onProgress = onProgress;
   }
 
-  /** grpc-js reports only whole messages. So this method polls the sockets, to notice a long message while it arrives. */
+  /**
+   * grpc-js reports only whole messages. So this method polls the sockets, to notice a long message while it arrives.
+   */
   #pollProgress(): void {
     for (const connection of this.#connections.values()) {
       const { bytesRead } = connection.socket;

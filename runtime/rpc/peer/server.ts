@@ -14,8 +14,8 @@ import type { PeerPort } from './port.js';
 
 export const PEER_PATH = '/relevo.v1.Peer/Connect';
 /**
- * The status with which a leader rejects a node that is not a member. That node may then stop, so gRPC itself must never
- * generate this status. This rules out PERMISSION_DENIED, which gRPC generates when the other side requires TLS.
+ * The status with which a leader rejects a node that is not a member. That node may then stop, so gRPC itself must
+ * never generate this status. This rules out PERMISSION_DENIED, which gRPC generates when the other side requires TLS.
  */
 export const NO_MEMBER: number = status.NOT_FOUND;
 
@@ -37,8 +37,8 @@ export interface PeerServerHandler {
 export interface PeerServerOptions {
   readonly greetingTimeoutMs?: number;
   /**
-   * Returns the node id in the certificate of the caller at this `host:port`: `any` for a node's certificate without an id, and
-   * null if the caller is not a node. This option is absent without TLS.
+   * Returns the node id in the certificate of the caller at this `host:port`: `any` for a node's certificate without an
+   * id, and null if the caller is not a node. This option is absent without TLS.
    */
   readonly certifiedNode?: (peer: string) => number | 'any' | null;
 }

@@ -73,8 +73,8 @@ export function whenBroken(call: IncomingCall, listener: () => void): void {
 }
 
 /**
- * Returns the definition of a service with one bidirectional method, `connect`. Its messages stay bytes, because the owner of
- * the stream counts their size and reports a malformed message itself.
+ * Returns the definition of a service with one bidirectional method, `connect`. Its messages stay bytes,
+ * because the owner of the stream counts their size and reports a malformed message itself.
  */
 export function streamService(path: string) {
   const codecs = {

@@ -49,7 +49,9 @@ export function guardHandler(path: string, handle: Handler, responseStream: bool
   };
 }
 
-/** Returns a handler that waits for its turn in the fair queue. The returned handler must be wrapped by `guardHandler`. */
+/**
+ * Returns a handler that waits for its turn in the fair queue. The returned handler must be wrapped by `guardHandler`.
+ */
 export function admitHandler(admission: Admission, handle: Handler): Handler {
   return (object, respond) => {
     const call = object as ServerDuplexStream<unknown, unknown>;

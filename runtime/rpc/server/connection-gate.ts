@@ -1,6 +1,7 @@
 /**
- * Accepts the connections of a gRPC port before HTTP/2 begins. It limits their number, runs the TLS handshake, and
- * detects which protocol each one speaks. The listener of grpc-js can neither limit connections nor explain a rejection.
+ * Accepts the connections of a gRPC port before HTTP/2 begins. It limits their number, runs the TLS handshake,
+ * and detects which protocol each one speaks. The listener of grpc-js can neither limit connections nor
+ * explain a rejection.
  */
 import { constants } from 'node:http2';
 import {
@@ -158,7 +159,10 @@ export class ConnectionGate {
     });
   }
 
-  /** Waits for the start of HTTP/2 or HTTP/1.1, and hands the connection over. With TLS, `tcpSocket` is the underlying socket. */
+  /**
+   * Waits for the start of HTTP/2 or HTTP/1.1, and hands the connection over. With TLS, `tcpSocket` is
+   * the underlying socket.
+   */
   #awaitPreface(socket: Socket, address: string, tcpSocket = socket): void {
     const { http1 } = this.#events;
     const detect = (bytes: Buffer): Detection => detectHttp(bytes, http1 !== undefined);
@@ -166,8 +170,8 @@ export class ConnectionGate {
       // Put the bytes back, so that the HTTP server reads the connection from its start.
       socket.pause();
       socket.unshift(received);
-      // The set contains only TCP sockets. So for HTTP/1.1 over TLS this deletes nothing, and `close` still destroys the
-      // connection, which has no graceful shutdown.
+      // The set contains only TCP sockets. So for HTTP/1.1 over TLS this deletes nothing, and `close` still destroys
+      // the connection, which has no graceful shutdown.
       this.#ownedSockets.delete(kind === 'http1' ? socket : tcpSocket);
       if (kind === 'http1') http1?.(socket);
       else this.#events.accepted(socket);

@@ -28,14 +28,17 @@ const queues = new Map<unknown, CompressedMessage[]>();
 let isScheduled = false;
 
 /**
- * Returns the size that a message claims to have after decompression, or null. Only gzip stores this size, at the end of
- * the message (RFC 1952, 2.3.1).
+ * Returns the size that a message claims to have after decompression, or null. Only gzip stores this size,
+ * at the end of the message (RFC 1952, 2.3.1).
  */
 export function claimedSize(encoding: string, bytes: Buffer): number | null {
   return encoding === 'gzip' && bytes.length >= 4 ? bytes.readUInt32LE(bytes.length - 4) : null;
 }
 
-/** Queues a message, and calls back in a later turn of the event loop. `connection` is only used as the key of the queue. */
+/**
+ * Queues a message, and calls back in a later turn of the event loop. `connection` is only used as
+ * the key of the queue.
+ */
 export function decompress(connection: unknown, message: CompressedMessage): void {
   const queue = queues.get(connection);
   if (queue === undefined) queues.set(connection, [message]);

@@ -29,9 +29,13 @@ export type GrpcServerLimits = ConnectionLimits & FloodLimits;
 
 export interface GrpcServerOptions {
   readonly limits: GrpcServerLimits;
-  /** Replaces the errors for unary requests that are too large or malformed. By default the texts of grpc-js are kept. */
+  /**
+   * Replaces the errors for unary requests that are too large or malformed. By default the texts of grpc-js are kept.
+   */
   readonly explain?: Explain;
-  /** Lets the server estimate the memory of a request before decoding it. By default only the request's length counts. */
+  /**
+   * Lets the server estimate the memory of a request before decoding it. By default only the request's length counts.
+   */
   readonly shapeOf?: RequestLimits['shapeOf'];
   /** The setting MAX_REQUEST_BYTES. */
   readonly requestBytesMax?: number;

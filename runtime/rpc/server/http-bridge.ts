@@ -1,6 +1,6 @@
 /**
- * Answers requests in HTTP/2 that are not gRPC. curl, Go and Envoy choose HTTP/2 whenever TLS offers it. Each request becomes
- * a connection in memory to the port's HTTP/1.1 server, so both versions have the same handlers and limits.
+ * Answers requests in HTTP/2 that are not gRPC. curl, Go and Envoy choose HTTP/2 whenever TLS offers it. Each request
+ * becomes a connection in memory to the port's HTTP/1.1 server, so both versions have the same handlers and limits.
  */
 import { request, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
@@ -29,7 +29,9 @@ const HOP_BY_HOP_HEADERS = new Set([
 
 export class HttpBridge {
   readonly #serveHttp1: (socket: Socket) => void;
-  /** Each request needs its own in-memory connection, so the connection limit of the port also limits these requests. */
+  /**
+   * Each request needs its own in-memory connection, so the connection limit of the port also limits these requests.
+   */
   readonly #limit: ConnectionLimit;
 
   constructor(serveHttp1: (socket: Socket) => void, limits: ConnectionLimits) {
@@ -75,7 +77,10 @@ function refuse(exchange: HttpExchange, status: number, reason: string): void {
   exchange.body.resume().end(`${reason}\n`);
 }
 
-/** Sends the request over `socket` as HTTP/1.1, and passes the response back. Throws if HTTP/1.1 can't carry the request. */
+/**
+ * Sends the request over `socket` as HTTP/1.1, and passes the response back.
+ * Throws if HTTP/1.1 can't carry the request.
+ */
 function forward(exchange: HttpExchange, socket: Socket): void {
   const { fields, body } = exchange;
   const byName = new Map(fields);
@@ -125,7 +130,8 @@ class MemorySocket extends Socket {
 
   /** Creates two connected sockets, which both report `remoteAddress`. */
   static pair(remoteAddress: string): [MemorySocket, MemorySocket] {
-    // Buffer only one chunk. Otherwise a client that sends one byte per frame could make the buffer hold thousands of objects.
+    // Buffer only one chunk. Otherwise a client that sends one byte per frame could make the buffer hold
+    // thousands of objects.
     const options = { allowHalfOpen: false, highWaterMark: 1 };
     const [first, second] = [new MemorySocket(options), new MemorySocket(options)];
     [first.#other, second.#other] = [second, first];

@@ -40,8 +40,9 @@ export function clientPortOptions(requestBytesMax: number): PortOptions {
 }
 
 /**
- * The keepalive of a proxy's port. A paused client keeps its calls for two hours, as with etcd. The PINGs keep load balancers from
- * forgetting the connection. If the client's host is gone, the kernel closes the connection about 15 minutes after such a PING.
+ * The keepalive of a proxy's port. A paused client keeps its calls for two hours, as with etcd.
+ * The PINGs keep load balancers from forgetting the connection. If the client's host is gone, the kernel closes the
+ * connection about 15 minutes after such a PING.
  */
 export const PROXY_KEEPALIVE = { keepaliveMs: 30_000, keepaliveTimeoutMs: 7_220_000 } as const;
 

@@ -41,7 +41,9 @@ export function detectTls(bytes: Buffer): Detection {
   return { kind: 'unsupported', reason, answer };
 }
 
-/** Returns true if enough of the first TLS record (RFC 8446, 5.1) has arrived for `TlsGate` to look for the server name. */
+/**
+ * Returns true if enough of the first TLS record (RFC 8446, 5.1) has arrived for `TlsGate` to look for the server name.
+ */
 function canReadServerName(bytes: Buffer): boolean {
   if (bytes.length < TLS_HEADER_BYTES) return false;
   return (
@@ -49,7 +51,9 @@ function canReadServerName(bytes: Buffer): boolean {
   );
 }
 
-/** Examines the first bytes of plaintext, or those inside TLS. `servesHttp1` says whether the port also serves HTTP/1.1. */
+/**
+ * Examines the first bytes of plaintext, or those inside TLS. `servesHttp1` says whether the port also serves HTTP/1.1.
+ */
 export function detectHttp(bytes: Buffer, servesHttp1 = false): Detection {
   if (beginsAsPreface(bytes)) {
     return { kind: bytes.length < PREFACE.length ? 'incomplete' : 'expected' };
@@ -64,7 +68,9 @@ function beginsAsPreface(bytes: Buffer): boolean {
   return bytes.compare(PREFACE, 0, length, 0, length) === 0;
 }
 
-/** Builds the error for a wrong protocol, or asks for more bytes to identify it. `portHint` names the correct protocol. */
+/**
+ * Builds the error for a wrong protocol, or asks for more bytes to identify it. `portHint` names the correct protocol.
+ */
 function detectWrongProtocol(bytes: Buffer, portHint: string): Detection {
   const isTlsSoFar =
     bytes[0] === TLS_HANDSHAKE && (bytes[1] ?? TLS_MAJOR_VERSION) === TLS_MAJOR_VERSION;
@@ -95,7 +101,10 @@ export function http1Refusal(reason: string, status = '400 Bad Request'): Buffer
   );
 }
 
-/** Builds an HTTP/2 rejection: the mandatory first SETTINGS, and a GOAWAY with last stream 0, as no stream was processed. */
+/**
+ * Builds an HTTP/2 rejection: the mandatory first SETTINGS, and a GOAWAY with last stream 0,
+ * as no stream was processed.
+ */
 export function goAwayBytes(code: number, reason: string): Buffer {
   const frames = new FrameBuffer();
   frames.addSettings([]);

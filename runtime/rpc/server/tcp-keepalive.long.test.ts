@@ -5,7 +5,10 @@ import { jest } from '@jest/globals';
 import { needs } from '#testing/jest/needs.js';
 import { listen } from './connection-gate.js';
 
-/** Seconds until the kernel probes the accepted connection of this port; Infinity: never. Source: proc_net_tcp in Linux's documentation. */
+/**
+ * Seconds until the kernel probes the accepted connection of this port; Infinity: never.
+ * Source: proc_net_tcp in Linux's documentation.
+ */
 function nextProbe(port: number): number {
   const local = port.toString(16).padStart(4, '0');
   const row = new RegExp(`: 0100007F:${local} \\S+ 01 \\S+ 02:(\\w+)`, 'i');

@@ -1,12 +1,16 @@
 /**
- * A batch is one gRPC message with many items: EnvelopeRequests, EnvelopeReplies or PeerMessages. This file passes the items to
- * their generated codec one by one. So the sender can end a batch when it is full, and the receiver can stop at a limit.
+ * A batch is one gRPC message with many items: EnvelopeRequests, EnvelopeReplies or PeerMessages.
+ * This file passes the items to their generated codec one by one. So the sender can end a batch when it is full,
+ * and the receiver can stop at a limit.
  */
 import { DELIMITED, MalformedMessage } from '#core/protobuf/index.js';
 import { BATCH_BYTES_MAX, SERVER_MESSAGE_BYTES_MAX } from './channel-options.js';
 import { Reader, Writer, type Codec } from './generated-codecs.js';
 
-/** All batches have the handshake (greeting) in field 1 and the items in field 2. Field 3 is a node's state in EnvelopeReplies. */
+/**
+ * All batches have the handshake (greeting) in field 1 and the items in field 2.
+ * Field 3 is a node's state in EnvelopeReplies.
+ */
 const GREETING_TAG = (1 << 3) | DELIMITED;
 const ITEM_TAG = (2 << 3) | DELIMITED;
 const STATE_TAG = (3 << 3) | DELIMITED;
@@ -15,8 +19,9 @@ const STATE_TAG = (3 << 3) | DELIMITED;
 export const BATCH_ITEMS_MAX = 65_536;
 
 /**
- * Emits the items in order, in batches of about `BATCH_BYTES_MAX`. A larger item is sent alone. `shorten` may return a copy of
- * an item without the data that it shares with the previous item of its batch. Otherwise `shorten` returns the item itself.
+ * Emits the items in order, in batches of about `BATCH_BYTES_MAX`. A larger item is sent alone.
+ * `shorten` may return a copy of an item without the data that it shares with the previous item of its batch.
+ * Otherwise `shorten` returns the item itself.
  */
 export function encodeBatches<Item>(
   codec: Codec<Item>,

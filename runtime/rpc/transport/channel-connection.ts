@@ -1,12 +1,14 @@
 /**
  * A grpc-js channel with one connection, for `dialStream`. It adds four things that grpc-js does not offer:
  *
- * - Closing by force. grpc-js closes gracefully, so a socket to a frozen process would stay open and keep this process alive.
+ * - Closing by force. grpc-js closes gracefully, so a socket to a frozen process would stay open and
+ *   keep this process alive.
  * - The text of a GOAWAY frame, in which our servers explain why they reject a connection.
  * - The steps of the handshake and the parts of a long message, which show that the server is alive.
  * - A keepalive that does not time out merely because this process was paused, or has blocked its event loop.
  *
- * This depends on internals of grpc-js, whose version is pinned. `dial-stream.test.ts` fails if a new release changes them.
+ * This depends on internals of grpc-js, whose version is pinned. `dial-stream.test.ts` fails if a new
+ * release changes them.
  */
 import type { ClientHttp2Session } from 'node:http2';
 import type { Socket } from 'node:net';
@@ -34,7 +36,9 @@ export class ChannelConnection {
   readonly client: Client;
   readonly #events: ConnectionEvents;
   readonly #abort = new AbortController();
-  /** The first socket that completed the HTTP/2 handshake. grpc-js may try several addresses of a host at the same time. */
+  /**
+   * The first socket that completed the HTTP/2 handshake. grpc-js may try several addresses of a host at the same time.
+   */
   #socket: Socket | null = null;
   #failure: EndReason | null = null;
   #silentMs = 0;
@@ -60,13 +64,17 @@ export class ChannelConnection {
     return this.#failure;
   }
 
-  /** Returns equivalent credentials that report each socket to this object. Only credentials see the sockets of a channel. */
+  /**
+   * Returns equivalent credentials that report each socket to this object. Only credentials see the
+   * sockets of a channel.
+   */
   #wrapCredentials(credentials: ChannelCredentials): ChannelCredentials {
     const wrapper = Object.create(credentials) as ChannelCredentials;
     wrapper._createSecureConnector = (...parameters) => {
       const connector = credentials._createSecureConnector(...parameters);
       const waitForReady = connector.waitForReady.bind(connector);
-      // After a failed attempt, grpc-js dials once more although its channel is closed. Nothing would close that socket.
+      // After a failed attempt, grpc-js dials once more although its channel is closed.
+      // Nothing would close that socket.
       connector.waitForReady = () => waitForReady().then(() => this.#abort.signal.throwIfAborted());
       const connect = connector.connect.bind(connector);
       connector.connect = async (tcpSocket) => {
@@ -84,7 +92,9 @@ export class ChannelConnection {
     return wrapper;
   }
 
-  /** Closes the channel. Its sockets close at the end of this turn, when `node:http2` is no longer reading from them. */
+  /**
+   * Closes the channel. Its sockets close at the end of this turn, when `node:http2` is no longer reading from them.
+   */
   destroy(): void {
     this.client.close();
     setImmediate(() => {
@@ -110,7 +120,8 @@ export class ChannelConnection {
     const request = session.request.bind(session);
     session.request = (...parameters) =>
       request(...parameters).on('data', () => {
-        // After a graceful GOAWAY the stream continues, but Node sends no more PINGs. Then data is the only sign of life.
+        // After a graceful GOAWAY the stream continues, but Node sends no more PINGs.
+        // Then data is the only sign of life.
         if (session.closed) this.#silentMs = 0;
         this.#events.dataReceived();
       });
@@ -141,7 +152,9 @@ export class ChannelConnection {
   }
 }
 
-/** The private fields that lead from a channel of grpc-js to its HTTP/2 connections that are still in their handshake. */
+/**
+ * The private fields that lead from a channel of grpc-js to its HTTP/2 connections that are still in their handshake.
+ */
 interface ChannelInternals {
   internalChannel: { subchannelPool: { pool: Record<string, PoolEntry[]> } };
 }

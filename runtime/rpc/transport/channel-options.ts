@@ -16,9 +16,9 @@ export const BATCH_BYTES_MAX = MIB;
 /** The largest message that a port for clients accepts, unless MAX_REQUEST_BYTES is raised. */
 export const MESSAGE_BYTES_MAX = 4 * MIB;
 /**
- * The largest message from a node or a proxy. It fits the largest log entry, and the largest watch event with its previous
- * value and its resume position. This limit is not configurable, because data written under a higher limit must still be
- * sent.
+ * The largest message from a node or a proxy. It fits the largest log entry, and the largest watch event with
+ * its previous value and its resume position. This limit is not configurable, because data written under a higher
+ * limit must still be sent.
  */
 export const SERVER_MESSAGE_BYTES_MAX = 4 * REQUEST_BYTES_CEILING;
 
@@ -30,7 +30,10 @@ export function messageBytesMaxFor(requestBytesMax: number): number {
   return Math.max(MESSAGE_BYTES_MAX, 2 * receivedBytesMax(requestBytesMax));
 }
 
-/** How long a server waits for the first message of a stream (its greeting), and the first `ConnectTimeout` of an envelope stream. */
+/**
+ * How long a server waits for the first message of a stream (its greeting), and the first `ConnectTimeout`
+ * of an envelope stream.
+ */
 export const GREETING_TIMEOUT_MS = 5_000;
 
 /**

@@ -37,17 +37,21 @@ export function clientTlsOptions(identity: TlsIdentity | null, address: string):
   const hostName = isIP(host) === 0 ? host : PLACEHOLDER_SERVER_NAME;
   return buildOptions(
     identity,
-    // Only clients have the kind `servers`. Nodes and proxies send a fixed name, which selects the cluster's certificate.
+    // Only clients have the kind `servers`. Nodes and proxies send a fixed name, which selects
+    // the cluster's certificate.
     trustKind === 'servers' ? hostName : CLUSTER_SERVER_NAME,
     (certificate) =>
-      // `names` means that the operator has listed the nodes' names. Otherwise the certificate must match the dialled host.
+      // `names` means that the operator has listed the nodes' names. Otherwise the certificate must
+      // match the dialled host.
       trustKind === 'names'
         ? verifyNode(identity, certificate, null)
         : verifyHost(certificate, host),
   );
 }
 
-/** Returns the options for a connection between nodes. The server is verified by its node id, and not by its address. */
+/**
+ * Returns the options for a connection between nodes. The server is verified by its node id, and not by its address.
+ */
 export function peerTlsOptions(identity: TlsIdentity | null, nodeId: number): ClientTlsOptions {
   if (identity === null) return null;
   return buildOptions(identity, CLUSTER_SERVER_NAME, (certificate) =>
@@ -62,7 +66,10 @@ function verifyHost(certificate: X509Certificate, host: string): string | null {
   return `its certificate is for ${names}, and not for ${host}; use one of these names, or give it another certificate`;
 }
 
-/** Returns an error message, or null for the expected node. `expectedId` is null if nodes are trusted by name, without ids. */
+/**
+ * Returns an error message, or null for the expected node. `expectedId` is null if nodes are trusted
+ * by name, without ids.
+ */
 function verifyNode(
   identity: TlsIdentity,
   certificate: X509Certificate,

@@ -37,7 +37,10 @@ interface TrackedOutage {
 
 const POLL_INTERVAL_MS = 500;
 const PROBE_INTERVAL_MS = 1_000;
-/** A missing incoming connection is ignored for this long, because the other node's last attempt may not have timed out yet. */
+/**
+ * A missing incoming connection is ignored for this long, because the other node's last attempt may
+ * not have timed out yet.
+ */
 const INCOMING_GRACE_MS = 5_000;
 
 export class ConnectionWatch {

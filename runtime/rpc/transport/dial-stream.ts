@@ -1,7 +1,7 @@
 /**
- * The client's side of a `MessageStream`, on grpc-js. A node uses this code to reach its peers, and the client library
- * uses it for its envelope stream. Each stream has a channel of its own, so the backoff of grpc-js never delays the next
- * attempt.
+ * The client's side of a `MessageStream`, on grpc-js. A node uses this code to reach its peers,
+ * and the client library uses it for its envelope stream. Each stream has a channel of its own, so the backoff of
+ * grpc-js never delays the next attempt.
  */
 import type { ServiceError } from '@grpc/grpc-js';
 import type { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
@@ -22,8 +22,8 @@ export interface StreamTarget {
   /** Resolves the host name. The default is the resolver that this process shares. */
   readonly names: HostNames | undefined;
   /**
-   * The timeout for each step of the handshake, until the server's greeting arrives. The stream adjusts this timeout for
-   * the next attempt.
+   * The timeout for each step of the handshake, until the server's greeting arrives.
+   * The stream adjusts this timeout for the next attempt.
    */
   readonly timeout: ConnectTimeout;
 }

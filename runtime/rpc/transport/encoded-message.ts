@@ -1,9 +1,11 @@
 /**
- * The forms in which a handler passes an encoded message to the transport: one array of bytes, or a list of parts. A proxy
- * receives a large response in parts, and our own HTTP/2 can send these parts without joining them.
+ * The forms in which a handler passes an encoded message to the transport: one array of bytes, or a list of parts.
+ * A proxy receives a large response in parts, and our own HTTP/2 can send these parts without joining them.
  */
 
-/** An encoded message that is sent as it is, part by part. Joining hundreds of MiB would stop the process for a second. */
+/**
+ * An encoded message that is sent as it is, part by part. Joining hundreds of MiB would stop the process for a second.
+ */
 export class LongMessage {
   readonly parts: readonly Uint8Array[];
   /** The size of all parts together, in bytes. */
@@ -28,7 +30,9 @@ export function asBuffer(message: EncodedMessage): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** Copies a view that uses less than half of its buffer, so that a slow client does not keep the whole buffer in memory. */
+/**
+ * Copies a view that uses less than half of its buffer, so that a slow client does not keep the whole buffer in memory.
+ */
 export function detached(part: Uint8Array): Uint8Array {
   return 2 * part.length < part.buffer.byteLength ? Buffer.from(part) : part;
 }

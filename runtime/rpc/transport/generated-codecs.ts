@@ -1,10 +1,10 @@
 /**
- * The writer and the reader that ts-proto's generated code gets on the envelope streams and the peer streams. The generated code
- * knows the messages. These two classes know only numbers, strings and bytes.
+ * The writer and the reader that ts-proto's generated code gets on the envelope streams and the peer streams.
+ * The generated code knows the messages. These two classes know only numbers, strings and bytes.
  *
- * They extend the classes of @bufbuild/protobuf, and override only public members. The default writer copies a payload several
- * times: a leader would need about 150 µs more for a put of 64 KiB, and 2 µs more for a small put in a batch. The default reader
- * drops the high bits of oversized numbers, and allocates a BigInt for each uint64.
+ * They extend the classes of @bufbuild/protobuf, and override only public members. The default writer copies a payload
+ * several times: a leader would need about 150 µs more for a put of 64 KiB, and 2 µs more for a small put in a batch.
+ * The default reader drops the high bits of oversized numbers, and allocates a BigInt for each uint64.
  */
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
 import { MalformedMessage, MessageReader, useCopies } from '#core/protobuf/index.js';
@@ -22,9 +22,9 @@ const INT32_MAX = 2 ** 31 - 1;
 const VARINT_BASE = 0x80;
 
 /**
- * Collects the values of a message, so that `finish` can write them into one buffer of the right size. It overrides the methods for
- * the types of fields that envelope.proto and peer.proto use. These methods throw a RangeError for a number that does not
- * fit its field.
+ * Collects the values of a message, so that `finish` can write them into one buffer of the right size.
+ * It overrides the methods for the types of fields that envelope.proto and peer.proto use.
+ * These methods throw a RangeError for a number that does not fit its field.
  */
 export class Writer extends BinaryWriter {
   /** The size of the encoded message so far, in bytes. */
@@ -65,7 +65,10 @@ export class Writer extends BinaryWriter {
     return this.uint32(size).#add(value, size);
   }
 
-  /** Begins a nested message. It adds a placeholder with the start offset, which `join` replaces with the message's length. */
+  /**
+   * Begins a nested message. It adds a placeholder with the start offset, which `join` replaces with
+   * the message's length.
+   */
   override fork(): this {
     this.#lengthIndexes.push(this.#values.length);
     return this.#add(this.length, 0);

@@ -55,8 +55,8 @@ export class HostNames {
   }
 
   /**
-   * Returns the addresses to try, in order. The list is never empty. Rejects if the name does not resolve and no address
-   * is known.
+   * Returns the addresses to try, in order. The list is never empty. Rejects if the name does not resolve and
+   * no address is known.
    *
    * Each name has at most one lookup at a time. The system's lookups run in the thread pool that file operations need
    * too, and may occupy half of its threads. A lookup without an answer blocks its thread for 10 s or more.

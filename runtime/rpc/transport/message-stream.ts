@@ -224,7 +224,9 @@ export class MessageStream<Item> {
     this.#call.resume();
   }
 
-  /** Ends the stream, and notifies the owner. A server first sends its pending messages. A client disconnects at once. */
+  /**
+   * Ends the stream, and notifies the owner. A server first sends its pending messages. A client disconnects at once.
+   */
   end(reason: EndReason | null = null): void {
     const side = this.#side;
     if (side.role === 'client') {
@@ -268,9 +270,10 @@ export class MessageStream<Item> {
   }
 
   /**
-   * Schedules the next batch, normally with `setImmediate`, to collect the items of all I/O events of this event loop turn. But
-   * `node:http2` writes just before those callbacks, so the batch would wait for one more turn. A client on `node:http2`
-   * therefore uses `nextTick`, unless a write is in flight: then the call accepts no further message in this turn anyway.
+   * Schedules the next batch, normally with `setImmediate`, to collect the items of all I/O events of this event
+   * loop turn. But `node:http2` writes just before those callbacks, so the batch would wait for one more turn.
+   * A client on `node:http2` therefore uses `nextTick`, unless a write is in flight: then the call accepts no further
+   * message in this turn anyway.
    */
   #flushSoon(): void {
     if (this.#isFlushScheduled) return;

@@ -16,14 +16,17 @@ import type { ClientTlsOptions } from './client-tls.js';
 
 const SCHEME = 'relevo';
 const HOST_NAMES_OPTION = 'relevo.host_names';
-/** This channel option takes an `AbortSignal` that destroys the sockets of the channel, also those that are still connecting. */
+/**
+ * This channel option takes an `AbortSignal` that destroys the sockets of the channel, also those that
+ * are still connecting.
+ */
 export const SIGNAL_OPTION = 'relevo.abort_signal';
 
 type ChannelParameters = [target: string, credentials: ChannelCredentials, options: ChannelOptions];
 
 /**
- * Opens a client for `address` (`host:port`), with a connection of its own. The caller must close it. `ClientClass` is the
- * `Client` of grpc-js, or a generated client.
+ * Opens a client for `address` (`host:port`), with a connection of its own. The caller must close it.
+ * `ClientClass` is the `Client` of grpc-js, or a generated client.
  */
 export function openClient<Client>(
   ClientClass: new (...parameters: ChannelParameters) => Client,
@@ -36,8 +39,8 @@ export function openClient<Client>(
 }
 
 /**
- * Returns the arguments for the constructor of a client. Without `names`, the client uses the resolver that this process
- * shares.
+ * Returns the arguments for the constructor of a client. Without `names`, the client uses the resolver that
+ * this process shares.
  */
 export function channelParameters(
   address: string,

@@ -1,6 +1,6 @@
 /**
- * Probes a port with a plain TCP connection, to find out why a server cannot be reached: a firewall drops the packets, no
- * process listens, or the host is down. Nodes, proxies and the command line use the result in their error messages.
+ * Probes a port with a plain TCP connection, to find out why a server cannot be reached: a firewall drops the packets,
+ * no process listens, or the host is down. Nodes, proxies and the command line use the result in their error messages.
  */
 import { connect } from 'node:net';
 import {
@@ -59,7 +59,10 @@ async function probeHost(addresses: readonly string[], port: number): Promise<Po
   );
 }
 
-/** Probes one IP address. An error that says nothing about the other host, such as too many open files, counts as `open`. */
+/**
+ * Probes one IP address. An error that says nothing about the other host, such as too many open
+ * files, counts as `open`.
+ */
 export function probePort(address: string, port: number): Promise<PortState> {
   return new Promise((resolve) => {
     const socket = connect({ host: address, port, timeout: PROBE_TIMEOUT_MS });

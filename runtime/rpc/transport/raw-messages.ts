@@ -1,6 +1,6 @@
 /**
- * Support for gRPC methods whose handlers get their messages as bytes: the envelope stream and the stream between nodes.
- * These handlers decode the messages and limit their size themselves.
+ * Support for gRPC methods whose handlers get their messages as bytes: the envelope stream and the stream
+ * between nodes. These handlers decode the messages and limit their size themselves.
  */
 import { status } from '@grpc/grpc-js';
 

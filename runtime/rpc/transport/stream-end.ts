@@ -1,6 +1,6 @@
 /**
- * Explains why a stream to another process has ended. Nodes, proxies and the client library use the result to decide when to
- * retry, and show its message to the user.
+ * Explains why a stream to another process has ended. Nodes, proxies and the client library use the result to decide
+ * when to retry, and show its message to the user.
  */
 import { constants } from 'node:http2';
 import { status } from '@grpc/grpc-js';
@@ -59,7 +59,10 @@ export function streamEnd(address: string, reason: EndReason | null): StreamEnd 
 
 const CLIENT_PORTS = 'Use the port of a proxy (2379 by default), or of a node (6787 by default)';
 
-/** Returns advice if the gRPC error `details` shows that `address` is a peer port, an HTTP port, or etcd. Otherwise returns null. */
+/**
+ * Returns advice if the gRPC error `details` shows that `address` is a peer port, an HTTP port, or etcd.
+ * Otherwise returns null.
+ */
 export function explainWrongServer(address: string, details: string): string | null {
   if (
     /not implement the method \/relevo\.v1\.(Envelopes\/|Admin\/(Cluster|ListMembers))/.test(

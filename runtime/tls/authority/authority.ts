@@ -1,6 +1,6 @@
 /**
- * A certificate authority (CA) that creates keys and signs certificates (ECDSA on P-256, in PEM). `relevo certs` uses it through
- * `CertificateDirectory`, so that users need no OpenSSL. Node.js itself can only read certificates.
+ * A certificate authority (CA) that creates keys and signs certificates (ECDSA on P-256, in PEM). `relevo certs` uses
+ * it through `CertificateDirectory`, so that users need no OpenSSL. Node.js itself can only read certificates.
  */
 import 'reflect-metadata';
 import { createPrivateKey, KeyObject, randomBytes, webcrypto } from 'node:crypto';
@@ -123,7 +123,10 @@ function validity(days: number, now: number): { notBefore: Date; notAfter: Date 
   return { notBefore: new Date(now - BACKDATED_MS), notAfter };
 }
 
-/** Returns 127 random bits in hexadecimal. The top bit is cleared, because a serial number must be positive (RFC 5280, 4.1.2.2). */
+/**
+ * Returns 127 random bits in hexadecimal. The top bit is cleared, because a serial number must be positive
+ * (RFC 5280, 4.1.2.2).
+ */
 function randomSerialNumber(): string {
   const bytes = randomBytes(16);
   bytes[0] = (bytes[0] ?? 0) & 0x7f;

@@ -1,7 +1,7 @@
 /**
- * Maintains the directory of `relevo certs`: it creates, renews and rotates the certificates of one cluster. The directory has
- * two CAs, and a subdirectory for each process. A subdirectory contains exactly the files that its process needs,
- * and the operator copies it to that host.
+ * Maintains the directory of `relevo certs`: it creates, renews and rotates the certificates of one cluster.
+ * The directory has two CAs, and a subdirectory for each process. A subdirectory contains exactly the files that its
+ * process needs, and the operator copies it to that host.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -114,8 +114,8 @@ export class CertificateDirectory {
 
   /**
    * Takes one step of the rotation of both CAs: `trust` adds the new CAs, `issue` signs all certificates with them,
-   * and `drop` removes the old CAs. Returns the same as `ensure`. Throws OutOfOrder, and changes nothing, if another step
-   * must come first. Copy the new files to every host before the next step.
+   * and `drop` removes the old CAs. Returns the same as `ensure`. Throws OutOfOrder, and changes nothing,
+   * if another step must come first. Copy the new files to every host before the next step.
    */
   async rotate(step: RotationStep): Promise<readonly Certificate[]> {
     const lastStep = readLastStep(this.#directory);
@@ -176,8 +176,8 @@ export class CertificateDirectory {
   }
 
   /**
-   * Creates missing certificates, and renews those that expire soon or whose names have changed. Returns what happened to each
-   * certificate. Throws WriteFailed, IncompleteDirectory, and Error if a file is not a certificate.
+   * Creates missing certificates, and renews those that expire soon or whose names have changed. Returns what happened
+   * to each certificate. Throws WriteFailed, IncompleteDirectory, and Error if a file is not a certificate.
    */
   async ensure(processes: readonly Process[]): Promise<readonly Certificate[]> {
     this.#checkAuthoritiesExist();
@@ -239,7 +239,9 @@ export class CertificateDirectory {
     this.#addResult(`${path}.pem`, issued, canKeep ? 'kept' : change);
   }
 
-  /** True if the certificate belongs to its key, is valid for long enough, has these names, and was signed by this CA. */
+  /**
+   * True if the certificate belongs to its key, is valid for long enough, has these names, and was signed by this CA.
+   */
   #canKeep(found: KeyAndCertificate, subject: Subject, authority: Authority): boolean {
     const existing = new X509Certificate(found.certificate);
     if (!existing.checkPrivateKey(createPrivateKey(found.key))) return false;

@@ -215,7 +215,10 @@ export class ClusterPort implements Async<ClusterCalls> {
   }
 }
 
-/** Returns the next message, or null after the timeout. `Promise.race` would leak a callback per timeout while the watch is silent. */
+/**
+ * Returns the next message, or null after the timeout. `Promise.race` would leak a callback per timeout while
+ * the watch is silent.
+ */
 async function nextWithin(watch: OpenWatch, timeoutMs: number) {
   const next = watch.next ?? { result: watch.watcher.next(), isSettled: false };
   const settle = (): void => {

@@ -179,7 +179,10 @@ export class Invocation {
     return parseBytes(argument, this.settings.keysAreBase64);
   }
 
-  /** Converts an argument to a value, from base64 with `--value64`. The argument `-` is standard input, which must not be empty. */
+  /**
+   * Converts an argument to a value, from base64 with `--value64`. The argument `-` is standard input,
+   * which must not be empty.
+   */
   async value(argument: string): Promise<Uint8Array> {
     if (argument !== '-') return parseBytes(argument, this.settings.valuesAreBase64);
     const bytes = new Uint8Array(await arrayBuffer(this.cli.openInput()));

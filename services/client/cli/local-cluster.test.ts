@@ -1,4 +1,6 @@
-/** The cluster of the folder does not run, and another one answers at the usual address. No command may ask that one. */
+/**
+ * The cluster of the folder does not run, and another one answers at the usual address. No command may ask that one.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -11,7 +11,10 @@ export const NEWEST_REVISION = 0;
 /** The empty store has this revision, so the first write has the next revision. */
 export const FIRST_REVISION = 1;
 
-/** The groups are the day, the time and the zone, as in `2026-11-26`, `19:30:00.5` and `+01:00`. Only the day is required. */
+/**
+ * The groups are the day, the time and the zone, as in `2026-11-26`, `19:30:00.5` and `+01:00`.
+ * Only the day is required.
+ */
 const ISO_8601 =
   /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?)(Z|[+-]\d\d(?::?\d\d)?)?)?$/;
 

@@ -53,7 +53,10 @@ afterEach(async () => {
   rmSync(world.directory, { recursive: true });
 });
 
-/** Writes the directory of node 1, with two uncommitted puts before many other entries. Returns the name in its identity. */
+/**
+ * Writes the directory of node 1, with two uncommitted puts before many other entries.
+ * Returns the name in its identity.
+ */
 function writeNode(): string {
   const command = (text: string): Entry['body'] => ({ kind: 'command', text });
   const bodies: Entry['body'][] = [

@@ -155,7 +155,9 @@ function addCommand(program: Parser, command: Command): Parser {
   return parser;
 }
 
-/** Throws a UsageError for too many arguments. If they look like one text with spaces, it shows the command with quotes. */
+/**
+ * Throws a UsageError for too many arguments. If they look like one text with spaces, it shows the command with quotes.
+ */
 function refuseExcessArguments(parser: Parser, words: readonly string[]): void {
   const { args, registeredArguments: expected } = parser;
   const last = expected.at(-1);
@@ -215,7 +217,10 @@ async function resolveSettings(
   return { ...settings, endpoints: [address] };
 }
 
-/** Throws if the launcher knows that all endpoints are proxies that do not run. A request would wait for its whole timeout. */
+/**
+ * Throws if the launcher knows that all endpoints are proxies that do not run.
+ * A request would wait for its whole timeout.
+ */
 function requireProxy({ launcher }: CommandContext, endpoints: readonly string[]): void {
   const down = (launcher?.services().all ?? []).filter(
     ({ node, address, state }) =>

@@ -20,7 +20,9 @@ export interface Settings extends ClientConfig {
   readonly requestId: string | null;
   readonly keysAreBase64: boolean;
   readonly valuesAreBase64: boolean;
-  /** The given flags that lead to this cluster, for commands that are printed. `--user` is left out: it has a password. */
+  /**
+   * The given flags that lead to this cluster, for commands that are printed. `--user` is left out: it has a password.
+   */
   readonly connectionFlags: readonly string[];
 }
 

@@ -58,7 +58,9 @@ export class ClusterCalls {
     }
   }
 
-  /** Resolves when the node `to` leads. With 0, the leader chooses its successor. See `transferLeadership` for `from`. */
+  /**
+   * Resolves when the node `to` leads. With 0, the leader chooses its successor. See `transferLeadership` for `from`.
+   */
   transfer(to: number, options: CallOptions = {}, from?: number): Promise<Transfer> {
     return transferLeadership({ to, from }, async (request) => {
       return (await callMethod(this.#calls, 'TransferLeadership', request, options)).response;

@@ -1,4 +1,6 @@
-/** Applies the user's timeout and signal to a whole operation of many calls, such as an update or the wait for a lock. */
+/**
+ * Applies the user's timeout and signal to a whole operation of many calls, such as an update or the wait for a lock.
+ */
 import { performance } from 'node:perf_hooks';
 import { asNotDone, RelevoError } from './error.js';
 import type { CallOptions } from './types.js';
@@ -31,14 +33,19 @@ export class Deadline {
     this.#consequence = consequence;
   }
 
-  /** Returns options that give a call the remaining time, so it reports its own outcome. Throws if the operation must end. */
+  /**
+   * Returns options that give a call the remaining time, so it reports its own outcome.
+   * Throws if the operation must end.
+   */
   options(): CallOptions {
     const leftMs = Math.floor(this.#leftMs());
     if (leftMs === 0 || this.#signal?.aborted) throw this.#error();
     return { timeoutMs: leftMs === Infinity ? undefined : leftMs, signal: this.#signal };
   }
 
-  /** Returns options whose signal cancels a call or a watch when the operation must end. Pass its error to `explain`. */
+  /**
+   * Returns options whose signal cancels a call or a watch when the operation must end. Pass its error to `explain`.
+   */
   cancellingOptions(extraSignal?: AbortSignal): CallOptions & { readonly signal: AbortSignal } {
     if (this.#timeoutMs !== undefined)
       this.#timeout ??= AbortSignal.timeout(Math.ceil(this.#leftMs()));

@@ -69,8 +69,8 @@ export abstract class Keyspace {
    * Replaces a text atomically, and resolves with the result of `change`. `change` gets undefined if the key does not
    * exist, and returns undefined to write nothing. `change` runs again if another client has changed the key meanwhile,
    * so it should have no side effects. An error, also one with the outcome `unknown`, ends the call without a retry.
-   * Rejects with the code `wrong-value` if the value is not UTF-8, or if `change` returns NaN. After 20 conflicts, with growing
-   * pauses, it rejects with `conflict`, and has written nothing.
+   * Rejects with the code `wrong-value` if the value is not UTF-8, or if `change` returns NaN.
+   * After 20 conflicts, with growing pauses, it rejects with `conflict`, and has written nothing.
    *
    * The updates of one client take turns for each key. So `change` should be quick, and must not update the same key.
    */
@@ -89,16 +89,17 @@ export abstract class Keyspace {
   }
 
   /**
-   * Adds the whole number `by` to a counter, in one request, and resolves with the sum. A key that does not exist counts
-   * as 0. Rejects with the code `wrong-value` if the value or the sum is not a whole number between -2^53 and 2^53.
+   * Adds the whole number `by` to a counter, in one request, and resolves with the sum.
+   * A key that does not exist counts as 0. Rejects with the code `wrong-value` if the value or the sum is not a whole
+   * number between -2^53 and 2^53.
    */
   async increment(key: Data, by = 1, options: ModifyOptions = {}): Promise<number> {
     return (await this.updates.modify(toFullKey(this, key), { add: by }, options)).sum;
   }
 
   /**
-   * Lets the key expire `ttl` seconds from now, and keeps its value. Watches see a put. Resolves with false, and creates nothing, if the
-   * key does not exist, or if its time has passed.
+   * Lets the key expire `ttl` seconds from now, and keeps its value. Watches see a put. Resolves with false,
+   * and creates nothing, if the key does not exist, or if its time has passed.
    */
   async expire(key: Data, ttl: number, options: GuardedOptions = {}): Promise<boolean> {
     try {
@@ -160,8 +161,9 @@ export abstract class Keyspace {
   }
 
   /**
-   * Keeps a live copy of the keys below `prefix` in memory, and resolves when that copy is complete. `timeoutMs` applies to this first
-   * read, whose errors reject the call. `signal` also stops the copy later. `prefix` is empty, or ends with a slash.
+   * Keeps a live copy of the keys below `prefix` in memory, and resolves when that copy is complete.
+   * `timeoutMs` applies to this first read, whose errors reject the call. `signal` also stops the copy later.
+   * `prefix` is empty, or ends with a slash.
    */
   async mirror(this: Keys & Keyspace, prefix: Data, options: CallOptions = {}): Promise<Mirror> {
     const keys = prefix.length === 0 ? this : this.namespace(prefix);
@@ -169,17 +171,17 @@ export abstract class Keyspace {
   }
 
   /**
-   * Resolves when this program holds the lock. Waiters, including etcd's clients, get the lock in order of arrival. The
-   * lock is not reentrant: a second call waits until the first caller releases the lock. A waiter outlives an outage. Rejects with
-   * `key-in-use` if an ordinary key begins with `name/`, because that key would block the lock. A lock with a longer
-   * name, such as `name/part`, makes this one wait. The lock's key has the value `HOST pid 1234`, and the error after
-   * `timeoutMs` names the holder.
+   * Resolves when this program holds the lock. Waiters, including etcd's clients, get the lock in order of arrival.
+   * The lock is not reentrant: a second call waits until the first caller releases the lock.
+   * A waiter outlives an outage. Rejects with `key-in-use` if an ordinary key begins with `name/`,
+   * because that key would block the lock. A lock with a longer name, such as `name/part`, makes this one wait.
+   * The lock's key has the value `HOST pid 1234`, and the error after `timeoutMs` names the holder.
    */
   lock(this: Keys & Keyspace, name: string, options?: LockOptions): Promise<Ownership>;
   /**
-   * Waits for the lock, runs `work`, releases the lock, and settles like `work`. If the lock is lost meanwhile, or the client
-   * closes, `lock.signal` tells `work` to stop. If `work` resolves although the lock may have been lost, the call rejects with
-   * the code `not-owner` and the outcome `unknown`.
+   * Waits for the lock, runs `work`, releases the lock, and settles like `work`. If the lock is lost meanwhile,
+   * or the client closes, `lock.signal` tells `work` to stop. If `work` resolves although the lock may have been lost,
+   * the call rejects with the code `not-owner` and the outcome `unknown`.
    */
   lock<Result>(
     this: Keys & Keyspace,

@@ -69,8 +69,8 @@ export class LeaseCalls {
   }
 
   /**
-   * Renews the lease until `stop` is called or the lease is lost. The lease counts as lost if the first keep-alive takes
-   * longer than `leftMs`, the time that the lease has left now.
+   * Renews the lease until `stop` is called or the lease is lost. The lease counts as lost if the first keep-alive
+   * takes longer than `leftMs`, the time that the lease has left now.
    */
   keepAlive(lease: LeaseId, leftMs = FIRST_KEEP_ALIVE_TIMEOUT_MS): KeptAlive {
     const controller = new AbortController();

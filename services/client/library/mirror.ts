@@ -1,4 +1,7 @@
-/** Implements `client.mirror`: it opens a watch, reads the keys, applies the later changes, and starts over if that watch can't continue. */
+/**
+ * Implements `client.mirror`: it opens a watch, reads the keys, applies the later changes, and starts over if that
+ * watch can't continue.
+ */
 import { EventEmitter } from 'node:events';
 import { performance } from 'node:perf_hooks';
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
@@ -17,11 +20,13 @@ const PROBE_KEY = 'probe';
 const idOf = (key: Data): string => Buffer.from(key).toString('latin1');
 
 /**
- * A live copy of the keys below a prefix, named without that prefix. It always equals the store at `revision`, so it never shows half of
- * a transaction. It follows a write after a moment, and keeps its values during an outage and after its end.
+ * A live copy of the keys below a prefix, named without that prefix. It always equals the store at `revision`,
+ * so it never shows half of a transaction. It follows a write after a moment, and keeps its values during an
+ * outage and after its end.
  *
- * The event `change` comes when the copy has the changes. When it reads all keys again, these are only the differences. The event
- * `error` says that the copy has ended for good, as after lost rights. As always in Node, it ends the process if nobody listens.
+ * The event `change` comes when the copy has the changes. When it reads all keys again, these are only the differences.
+ * The event `error` says that the copy has ended for good, as after lost rights. As always in Node,
+ * it ends the process if nobody listens.
  *
  * The event `stale` comes after 10 s without an answer from a working cluster. The event `fresh` follows when the copy
  * has read all keys again.
@@ -154,8 +159,8 @@ export class Mirror extends EventEmitter<{
   }
 
   /**
-   * A watch notices a replaced cluster only from its first message on, so the keys are read after that message. This repeats the read of
-   * `open`, which can't wait for a watch, because a watch has no timeout.
+   * A watch notices a replaced cluster only from its first message on, so the keys are read after that message.
+   * This repeats the read of `open`, which can't wait for a watch, because a watch has no timeout.
    */
   async #follow(signal: AbortSignal): Promise<void> {
     let hasRead = false;

@@ -39,8 +39,8 @@ export interface Ownership extends AsyncDisposable {
    */
   readonly isOwner: Compare;
   /**
-   * This signal is aborted with a `RelevoError` when the client closes, or when the ownership ends or may have ended. A paused
-   * process learns that too late, so guard critical writes with `isOwner` or `revision`.
+   * This signal is aborted with a `RelevoError` when the client closes, or when the ownership ends or may have ended.
+   * A paused process learns that too late, so guard critical writes with `isOwner` or `revision`.
    */
   readonly signal: AbortSignal;
   /**
@@ -332,7 +332,8 @@ class Candidate implements Ownership {
   }
 
   /**
-   * Asks the cluster. The signal is not enough: if the program has blocked the event loop, the signal is not aborted yet.
+   * Asks the cluster. The signal is not enough: if the program has blocked the event loop,
+   * the signal is not aborted yet.
    *
    * @internal
    */

@@ -1,6 +1,6 @@
 /**
- * The library's public types. Keys and values are passed as text (UTF-8) or bytes. They are returned as Buffers, and also
- * as text. Failures are `RelevoError`.
+ * The library's public types. Keys and values are passed as text (UTF-8) or bytes. They are returned as Buffers,
+ * and also as text. Failures are `RelevoError`.
  */
 
 import type { RelevoError } from './error.js';
@@ -75,7 +75,10 @@ export interface CallOptions {
 
 export interface ReadOptions extends CallOptions {
   readonly consistency?: Consistency | undefined;
-  /** The answer comes from at least this revision. With `stale`, a client then reads its own writes also at another proxy or node. */
+  /**
+   * The answer comes from at least this revision. With `stale`, a client then reads its own writes also at
+   * another proxy or node.
+   */
   readonly minRevision?: number | undefined;
   /** Reads the state at this revision. The default, 0, is the current state. */
   readonly revision?: number | undefined;
@@ -96,7 +99,10 @@ export interface GuardedOptions extends WriteOptions {
   readonly lock?: { readonly isOwner: Compare } | undefined;
 }
 
-/** With neither `ttl` nor `lease`, `put` makes the key permanent. All other writes keep its lease, and so its remaining time. */
+/**
+ * With neither `ttl` nor `lease`, `put` makes the key permanent. All other writes keep its lease,
+ * and so its remaining time.
+ */
 export interface ModifyOptions extends GuardedOptions {
   /** Deletes the key after this many seconds, such as 2.5. `increment` sets it only if the key does not expire yet. */
   readonly ttl?: number | undefined;
@@ -148,8 +154,8 @@ export interface RangeOptions extends ReadOptions, RangeView {
 
 export interface WatchOptions {
   /**
-   * The first revision whose changes you want; the default is the next revision. With the revision of a read plus 1, you
-   * miss no change after that read.
+   * The first revision whose changes you want; the default is the next revision. With the revision of a read plus 1,
+   * you miss no change after that read.
    */
   readonly from?: number | undefined;
   /** Also return the pairs before the changes. */
@@ -437,7 +443,9 @@ export interface Peer {
 
 export type Access = 'read' | 'write' | 'read-write';
 
-/** Access to the keys from `key` up to, but not including, `end`. If `end` is null, the permission covers only `key`. */
+/**
+ * Access to the keys from `key` up to, but not including, `end`. If `end` is null, the permission covers only `key`.
+ */
 export interface Permission {
   readonly key: Buffer;
   readonly end: Buffer | null;

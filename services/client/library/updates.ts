@@ -1,8 +1,9 @@
 /**
  * The writes that use the method `Modify`: counters, times to live, `cas` and `update`.
  *
- * `update` reads the key, computes, and writes if the key is unchanged. Only a failed comparison causes a retry, because only then it
- * is certain that nothing was written. The updates of one client take turns for each key, so they never conflict with each other.
+ * `update` reads the key, computes, and writes if the key is unchanged. Only a failed comparison causes a retry,
+ * because only then it is certain that nothing was written. The updates of one client take turns for each key,
+ * so they never conflict with each other.
  */
 import { conflictBackoffMs } from '../session/retry-policy.js';
 import { callMethod } from './call-method.js';
@@ -71,7 +72,10 @@ export class Updates {
     return [...this.#queues.values()];
   }
 
-  /** Sends one write. The keys include the prefix of their namespace. Rejects with `not-owner` if `options.lock` is lost. */
+  /**
+   * Sends one write. The keys include the prefix of their namespace. Rejects with `not-owner` if
+   * `options.lock` is lost.
+   */
   async modify(key: Data, change: Modification, options: ModifyOptions): Promise<Modified> {
     const request = modifyRequest(key, change, options);
     const { response, metadata } = await callMethod(this.#calls, 'Modify', request, options);

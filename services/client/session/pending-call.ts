@@ -75,7 +75,9 @@ export class PendingCall extends FlowControlledCall {
     return this.#sequence;
   }
 
-  /** The id by which the nodes deduplicate a write. It is null for a read, and for a write without a sequence number. */
+  /**
+   * The id by which the nodes deduplicate a write. It is null for a read, and for a write without a sequence number.
+   */
   get requestId(): RequestId | null {
     if (!this.isWrite || this.#sequence === NO_SEQUENCE) return null;
     return { session: this.#session, sequence: this.#sequence };

@@ -90,7 +90,9 @@ export function describeGivingUp(
     : `${reason}; nothing happened: try again. ${connectionStatus}`;
 }
 
-/** The error message for writes whose session could not be opened. These writes were never sent, so nothing happened. */
+/**
+ * The error message for writes whose session could not be opened. These writes were never sent, so nothing happened.
+ */
 export function describeOpenFailure({ outcome, message }: Reply): string {
   return outcome === Outcome.unknown
     ? 'no session could be opened in time; nothing happened: try again'
@@ -109,8 +111,8 @@ const CONFLICT_BACKOFF_MS_MIN = 5;
 const CONFLICT_BACKOFF_MS_MAX = 1_000;
 
 /**
- * Returns how long an optimistic update waits after this many conflicts, or null if it gives up. `random` is from 0 to 1, and
- * spreads the clients that have lost together. All pauses together stay below half of the default timeout.
+ * Returns how long an optimistic update waits after this many conflicts, or null if it gives up. `random` is from 0 to
+ * 1, and spreads the clients that have lost together. All pauses together stay below half of the default timeout.
  */
 export function conflictBackoffMs(conflicts: number, random: number): number | null {
   if (conflicts >= CONFLICTS_MAX) return null;

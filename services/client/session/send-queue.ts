@@ -1,7 +1,8 @@
 /**
- * Holds the calls of `ClientSession` that are not in flight, and decides the order in which they are sent. Renewals of
- * leases go first, because a lock depends on them, and then retries. New writes follow as soon as a session is open and gives them sequence numbers. Reads come last. The queue
- * also sends the requests that open, keep alive and close the session.
+ * Holds the calls of `ClientSession` that are not in flight, and decides the order in which they are sent.
+ * Renewals of leases go first, because a lock depends on them, and then retries.
+ * New writes follow as soon as a session is open and gives them sequence numbers. Reads come last.
+ * The queue also sends the requests that open, keep alive and close the session.
  */
 import { METHODS } from '#core/api/methods.js';
 import { NO_BYTES, RequestKind } from '#core/envelope/frames.js';
@@ -13,7 +14,9 @@ import type { WriteSession } from './write-session.js';
 /** Cancelled calls stay in the queue until their payloads and their overhead exceed this size. */
 const CANCELLED_BYTES_MAX = 4 * 1024 * 1024;
 const CALL_OVERHEAD_BYTES = 1024;
-/** New writes use only this part of the server's byte limit, so reads and keep-alives pass while writes are throttled. */
+/**
+ * New writes use only this part of the server's byte limit, so reads and keep-alives pass while writes are throttled.
+ */
 const WRITE_BYTES_FRACTION = 15 / 16;
 
 const SESSION_REQUEST_KINDS = {

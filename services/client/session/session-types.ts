@@ -16,7 +16,9 @@ export interface SessionConfig {
   readonly endpoints: number;
   /** The default timeout of a call. */
   readonly timeoutMs: number;
-  /** The maximum distance in sequence numbers from the oldest unanswered write to the newest write, as on the server. */
+  /**
+   * The maximum distance in sequence numbers from the oldest unanswered write to the newest write, as on the server.
+   */
   readonly windowMax: number;
   /** How many calls may be pending at once. */
   readonly callsMax: number;

@@ -51,7 +51,10 @@ const EXPIRY_SCAN_MS_MIN = 5;
 const CLOSE_TIMEOUT_MS = 1_000;
 /** While pings run, events are closer together than this. A longer gap means that the event loop was blocked. */
 const EVENT_GAP_MS_MAX = 250;
-/** How much longer the client waits for the only peer that can deduplicate its writes. This covers a slow election of etcd. */
+/**
+ * How much longer the client waits for the only peer that can deduplicate its writes.
+ * This covers a slow election of etcd.
+ */
 const BOUND_PEER_GRACE_MS = 5_000;
 /** The id of a ping on the connection. The ids of calls begin at 1. */
 const PING_ID = 0;
@@ -76,7 +79,9 @@ export class ClientSession {
   /** No call times out before this. */
   #earliestDeadline = Infinity;
   #lastEventAt = 0;
-  /** The state is `draining` until all calls are settled, and then `closing` until the server has closed the session. */
+  /**
+   * The state is `draining` until all calls are settled, and then `closing` until the server has closed the session.
+   */
   #state: 'open' | 'draining' | 'closing' | 'closed' = 'open';
   #closeDeadline = Infinity;
   /** The time since which the peer has been reporting that it has lost contact with the cluster, or null. */

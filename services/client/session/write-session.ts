@@ -141,7 +141,9 @@ export class WriteSession {
     return true;
   }
 
-  /** The lower end of the window to send with a write; 0 for a read. A write of another session brings its own value. */
+  /**
+   * The lower end of the window to send with a write; 0 for a read. A write of another session brings its own value.
+   */
   lowestAwaited(call: PendingCall): number {
     if (!call.isWrite) return 0;
     const lowest = call.session === this.id ? this.#lowestAwaited : call.lowestAwaited;

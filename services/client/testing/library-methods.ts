@@ -1,6 +1,6 @@
 /**
- * Finds all methods of the library, and calls them against a server that agrees to everything. It tries sample arguments
- * until the library sends a request, so a new method is tested without an edit here.
+ * Finds all methods of the library, and calls them against a server that agrees to everything.
+ * It tries sample arguments until the library sends a request, so a new method is tested without an edit here.
  */
 import { methodWithNumber, type Method } from '#core/api/methods.js';
 import {

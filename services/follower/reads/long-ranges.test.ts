@@ -133,7 +133,8 @@ describe('LongRanges', () => {
       while (store.freeCompacted(1_000));
       return store.workDone - before;
     };
-    // The first version of each key replaced none, so there is nothing to keep for it. The change at the range's revision stays.
+    // The first version of each key replaced none, so there is nothing to keep for it.
+    // The change at the range's revision stays.
     expect(removed()).toBe(KEYS - 1);
     expect(ranges.expire(STALLED_MS - 1)).toEqual([]);
     expect(ranges.expire(STALLED_MS).map(({ id }) => id)).toEqual([1]);

@@ -3,8 +3,9 @@
  * slice: one part of a long answer, or several short answers. Callers take turns, also behind a proxy, so a large read
  * delays neither other clients nor heartbeats.
  *
- * An open range takes memory from the pool for clients, and keeps the old versions of its keys. Therefore a caller has
- * only a few ranges open at a time, and a range is ended if the caller stops reading it. The caller's other ranges wait.
+ * An open range takes memory from the pool for clients, and keeps the old versions of its keys.
+ * Therefore a caller has only a few ranges open at a time, and a range is ended if the caller stops reading it.
+ * The caller's other ranges wait.
  */
 import {
   bytesToSelect,

@@ -68,7 +68,10 @@ export function encodePosition(position: Position, seen: SeenRevision): Uint8Arr
   });
 }
 
-/** Returns the operation that continues after `encoded`, which is a `Request.position`. Never throws, whatever its bytes. */
+/**
+ * Returns the operation that continues after `encoded`, which is a `Request.position`.
+ * Never throws, whatever its bytes.
+ */
 export function resume(
   operation: AnyOperation | Refused,
   encoded: Uint8Array | undefined,

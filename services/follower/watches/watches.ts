@@ -3,8 +3,8 @@
  * node keeps only each watch's position in the history. So a slow client costs no memory, and any other node can resume
  * the watch.
  *
- * A feed is a cursor in the history that many watches share. `#liveFeed` serves the watches that are up to date. `#catchUpFeed`
- * serves those that begin in the past, or whose client was slow, until they have caught up.
+ * A feed is a cursor in the history that many watches share. `#liveFeed` serves the watches that are up to date.
+ * `#catchUpFeed` serves those that begin in the past, or whose client was slow, until they have caught up.
  *
  * A compaction ends no watch that keeps up, even after a failover, because each node holds the recent changes (`hold`).
  */

@@ -113,7 +113,9 @@ export class Completeness {
     return this.#applier.store.appliedIndex < this.#incomingSnapshotIndex;
   }
 
-  /** A leader records each new data directory. So a state with this record has everything from before the node joined. */
+  /**
+   * A leader records each new data directory. So a state with this record has everything from before the node joined.
+   */
   get #hasJoined(): boolean {
     return this.#applier.store.memberOf(this.#self)?.storeId === this.#storeId;
   }

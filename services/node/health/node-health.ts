@@ -101,8 +101,8 @@ export class NodeHealth {
   }
 
   /**
-   * The most serious problem, as of the last check, or null if the node is healthy. Causes come first: a node that its peers
-   * refuse also has no leader, so `refused` precedes `no-leader`.
+   * The most serious problem, as of the last check, or null if the node is healthy. Causes come first:
+   * a node that its peers refuse also has no leader, so `refused` precedes `no-leader`.
    */
   get problem(): Problem | null {
     const failure = this.#failure;
@@ -124,7 +124,9 @@ export class NodeHealth {
     return reason === null || hasOtherCause ? problem : { code: 'behind', message: reason };
   }
 
-  /** Updates `completeness`; returns true if the state became complete. `caughtUp`: an entry of this term is applied. */
+  /**
+   * Updates `completeness`; returns true if the state became complete. `caughtUp`: an entry of this term is applied.
+   */
   checkCompleteness(caughtUp: boolean, now: number): boolean {
     const problem = this.contactProblem;
     const hasLeaderContact =

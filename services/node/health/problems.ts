@@ -26,7 +26,10 @@ export type ProblemCode =
   | 'refused'
   /** The disk lost entries that the node had acknowledged, and the leader has not sent all these entries again yet. */
   | 'entries-lost'
-  /** The node knows no leader. Every node has this problem for a moment during an election, and until its cluster is founded. */
+  /**
+   * The node knows no leader. Every node has this problem for a moment during an election,
+   * and until its cluster is founded.
+   */
   | 'no-leader'
   /** The node gets no messages or no ReadIndex replies from its leader, or has not had the first reply yet. */
   | 'leader-silent'

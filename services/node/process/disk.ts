@@ -186,7 +186,10 @@ export class FileDisk implements Disk {
     );
   }
 
-  /** Waits while there is no file descriptor, or the file is busy. Both errors come before any change, so a retry is safe. */
+  /**
+   * Waits while there is no file descriptor, or the file is busy. Both errors come before any
+   * change, so a retry is safe.
+   */
   async #retry<Result>(describe: () => string, perform: () => Promise<Result>): Promise<Result> {
     for (let attempt = 1; ; attempt += 1) {
       try {

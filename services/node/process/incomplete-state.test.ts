@@ -1,4 +1,7 @@
-/** Every method of a node, in every situation in which its state is incomplete. The test plays the other node and the disk. */
+/**
+ * Every method of a node, in every situation in which its state is incomplete.
+ * The test plays the other node and the disk.
+ */
 import { EventEmitter } from 'node:events';
 import { status } from '@grpc/grpc-js';
 import { asAdmitted } from '#core/admission/admission.js';

@@ -1,6 +1,7 @@
 /**
- * Tells the user at the start of a node that its data has other members than they may expect. This is only a warning, because
- * members may have been added or removed on purpose. No advice deletes data, and only a cluster on one machine is offered a new start.
+ * Tells the user at the start of a node that its data has other members than they may expect.
+ * This is only a warning, because members may have been added or removed on purpose. No advice deletes data,
+ * and only a cluster on one machine is offered a new start.
  */
 import { dirname } from 'node:path';
 import type { NodeConfig } from '#runtime/config/index.js';

@@ -13,7 +13,9 @@ export interface RequestContext {
   readonly role: Role;
   readonly leader: NodeId | null;
   readonly term: number;
-  /** Returns the leader's half of a parallel read, or undefined unless this node leads and has committed in its term. */
+  /**
+   * Returns the leader's half of a parallel read, or undefined unless this node leads and has committed in its term.
+   */
   readonly giveLeaderEvidence: () => ReadEvidence | undefined;
   readonly store: Store;
   readonly completeness: Pick<Completeness, 'reason' | 'knowsRights'>;

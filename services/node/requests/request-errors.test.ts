@@ -18,7 +18,10 @@ function leaderWithKeys(): LoneLeader {
   return leader;
 }
 
-/** Where a bug throws: when a key is decoded (`read`) or encoded (`write`), or when a stored pair goes into a response (`copy`). */
+/**
+ * Where a bug throws: when a key is decoded (`read`) or encoded (`write`), or when a stored pair goes into
+ * a response (`copy`).
+ */
 type Step = 'read' | 'write' | 'copy';
 
 function askWithBug(leader: LoneLeader, request: EncodedRequest, step: Step): Reply[] {

@@ -6,7 +6,10 @@ import { encodeRequest } from '#services/client/session/encoded-request.js';
 import { validateRequest } from './validation.js';
 
 const LIMITS = { requestBytesMax: 200, txnOperationsMax: 4 };
-/** Beside a key or value of one byte, this size reaches the limit: the encoding and etcd's entry header count as 21 bytes. */
+/**
+ * Beside a key or value of one byte, this size reaches the limit: the encoding and etcd's entry
+ * header count as 21 bytes.
+ */
 const LARGEST = LIMITS.requestBytesMax - 21 - 1;
 /** Each is the protobuf tag of a field, and the length 0. */
 const EMPTY_COMPARE = '\x0a\0';

@@ -32,7 +32,9 @@ export class RouterCalls {
   #batch: Request[] = [];
   #lastId = 0;
 
-  /** `onBatch` is called when a batch begins. It must arrange for `takeBatch`, after the current event of the router. */
+  /**
+   * `onBatch` is called when a batch begins. It must arrange for `takeBatch`, after the current event of the router.
+   */
   constructor(onBatch: () => void) {
     this.#onBatch = onBatch;
   }

@@ -20,7 +20,10 @@ import type { Report, RouterNodeView } from '../types.js';
 type Topic = 'write' | 'read' | 'routine' | 'slow' | 'refused' | 'failed';
 
 const SLOW_REQUEST_MS = 1_000;
-/** The methods for data, with the names that the nodes use. Other reads, such as those of a status, appear only if they wait or fail. */
+/**
+ * The methods for data, with the names that the nodes use. Other reads, such as those of a status,
+ * appear only if they wait or fail.
+ */
 const OPERATIONS: Partial<Record<MethodName, string>> = {
   Put: 'put',
   Modify: 'modify',

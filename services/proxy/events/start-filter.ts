@@ -1,7 +1,7 @@
 /**
- * Keeps false warnings out of the log of a proxy that starts. The proxy may start before its nodes, and it connects to them in
- * any order. So it is normal that it has no leader at first, or that a follower answers before the leader. The back end
- * warns about real connection problems. All times are in ms.
+ * Keeps false warnings out of the log of a proxy that starts. The proxy may start before its nodes, and it connects
+ * to them in any order. So it is normal that it has no leader at first, or that a follower answers before the leader.
+ * The back end warns about real connection problems. All times are in ms.
  */
 import type { RouterReport } from '../types.js';
 

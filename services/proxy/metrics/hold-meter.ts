@@ -1,6 +1,7 @@
 /**
- * Measures each *hold*: a period in which the proxy knows no leader, and has requests in its queue. A whole election may
- * fit between two updates of the dashboard, which would then never see the queue. The meter has no effect on routing.
+ * Measures each *hold*: a period in which the proxy knows no leader, and has requests in its queue.
+ * A whole election may fit between two updates of the dashboard, which would then never see the queue.
+ * The meter has no effect on routing.
  */
 
 /** Times are milliseconds on the router's clock. */

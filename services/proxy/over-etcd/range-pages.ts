@@ -48,7 +48,9 @@ export interface Page {
   readonly isLast: boolean;
 }
 
-/** Whether a request is for several pairs in the order of their keys. etcd must read all pairs to sort or filter them. */
+/**
+ * Whether a request is for several pairs in the order of their keys. etcd must read all pairs to sort or filter them.
+ */
 function isPageable(range: RangeRequest): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = range;
   const filters = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision];
@@ -117,7 +119,9 @@ export class RangePages {
     };
   }
 
-  /** Takes the encoded RangeResponse. Throws if it is malformed, or if the range has fewer keys than etcd first counted. */
+  /**
+   * Takes the encoded RangeResponse. Throws if it is malformed, or if the range has fewer keys than etcd first counted.
+   */
   receive(response: Uint8Array): Page {
     const { pairs, pairCount, lastPair, rest } = separatePairs(response);
     const result = (this.#result ??= this.#readFirstPage(rest, pairCount));

@@ -20,9 +20,9 @@ export function hasOrderedProgress(version: string): boolean {
 }
 
 /**
- * Whether a member waits for the login of a simple token before it checks the token. Since 3.5.3, the token has the index
- * of the entry before its login (`Authenticate` in etcd's server/etcdserver/apply), so the member waits only for that
- * earlier entry.
+ * Whether a member waits for the login of a simple token before it checks the token. Since 3.5.3,
+ * the token has the index of the entry before its login (`Authenticate` in etcd's server/etcdserver/apply),
+ * so the member waits only for that earlier entry.
  */
 export function waitsForLogin(version: string): boolean {
   return /^3\.(4\.|5\.[012]\b)/.test(version);

@@ -19,7 +19,9 @@ export const FAILURE_DETECTION = {
   limitsLostAttempts: false,
 } as const;
 
-/** Both times are well below the router's timeouts: for a silent member, for its reads, and for a page at the leader. */
+/**
+ * Both times are well below the router's timeouts: for a silent member, for its reads, and for a page at the leader.
+ */
 const REPORT_INTERVAL_MS = 50;
 const PROBE_AFTER_MS = 500;
 
@@ -37,7 +39,9 @@ export class SlowReads {
     this.#probeAt = now + PROBE_AFTER_MS;
   }
 
-  /** Records that bytes of a response have arrived, or that a probe has succeeded. Returns whether to tell the router. */
+  /**
+   * Records that bytes of a response have arrived, or that a probe has succeeded. Returns whether to tell the router.
+   */
   recordProgress(now: number): boolean {
     if (now < this.#reportAt) return false;
     this.#reportAt = now + REPORT_INTERVAL_MS;

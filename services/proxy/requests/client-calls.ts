@@ -70,7 +70,8 @@ export class ClientCalls {
   checkLimits({ request, sessions }: PendingRequest, now: number): Reply | null {
     const config = this.#config;
     const { id, kind, payload } = request;
-    // As in etcd, the limit for writes is lower than the limit of the admission check. The node applies the exact limit.
+    // As in etcd, the limit for writes is lower than the limit of the admission check.
+    // The node applies the exact limit.
     if (kind === RequestKind.write && payload.length > config.requestBytesMax)
       return replies.tooLarge(request, config);
     if (this.isStopping) return replies.stopping(id);

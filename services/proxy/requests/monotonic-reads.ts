@@ -5,8 +5,8 @@
  * behind, the proxy drops that answer, and repeats the read as a linearizable one. So a node needs no support for this
  * rule, and a revision that is remembered wrongly costs only time.
  *
- * The repeated read waits for the next leader, so that nobody notices a failover. In a longer outage, an older answer is better than
- * none. Only "future revision" is never taken from a stale read: the
+ * The repeated read waits for the next leader, so that nobody notices a failover. In a longer outage,
+ * an older answer is better than none. Only "future revision" is never taken from a stale read: the
  * revision may exist, and etcd's clients do not retry that error.
  */
 import { ERRORS } from '#core/api/errors.js';
@@ -91,7 +91,10 @@ export class MonotonicReads {
     return false;
   }
 
-  /** Call it after each event. In an outage, it makes the repeated reads stale again, and returns them. The caller must send them again. */
+  /**
+   * Call it after each event. In an outage, it makes the repeated reads stale again, and returns them.
+   * The caller must send them again.
+   */
   takeBackInOutage(now: number): PendingRequest[] {
     const { queue, health } = this.#duties;
     if (!this.#isOutage(now) || !this.#hasRepeated) return [];

@@ -113,7 +113,9 @@ export class PendingRequest implements OutgoingCall {
   credit: number;
   /** True if the client has got a message, in this attempt or an earlier one. */
   begun = false;
-  /** True if the node has sent a message in this attempt. Before that, the node would ignore credit and cancellation. */
+  /**
+   * True if the node has sent a message in this attempt. Before that, the node would ignore credit and cancellation.
+   */
   isServed = false;
   /** Credit that `OutgoingCalls` holds back until `isServed`. */
   heldCredit = 0;

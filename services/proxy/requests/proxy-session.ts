@@ -106,7 +106,9 @@ export class ProxySession {
     }
   }
 
-  /** Returns a keep-alive if one is due. When the proxy stops and all writes are answered, it returns the session's end. */
+  /**
+   * Returns a keep-alive if one is due. When the proxy stops and all writes are answered, it returns the session's end.
+   */
   takeDueRequest(isStopping: boolean, now: number): Request | null {
     if (this.#id === NO_SESSION) return null;
     if (isStopping && this.#lowestAwaited === this.#nextSequence) {

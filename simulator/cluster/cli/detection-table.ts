@@ -1,4 +1,7 @@
-/** Prints what a lost leader costs on networks from one machine to two continents, and how often a leader is replaced needlessly. */
+/**
+ * Prints what a lost leader costs on networks from one machine to two continents, and how often a leader
+ * is replaced needlessly.
+ */
 import { DetectionWorld } from '../experiments/detection.js';
 import type { NetworkConditions } from '../network.js';
 
@@ -54,8 +57,8 @@ function measure(roundTripMs: number, kind: NetworkKind, adaptive: boolean, minu
 }
 
 /**
- * `jitter`: a fifth of the delay varies. `loss`: also, one message in a hundred is sent again, and the stream waits for it, as
- * with TCP. `changes`: like `loss`, and for 10 of every 20 s the round trip is another one of the table.
+ * `jitter`: a fifth of the delay varies. `loss`: also, one message in a hundred is sent again, and the stream waits for
+ * it, as with TCP. `changes`: like `loss`, and for 10 of every 20 s the round trip is another one of the table.
  */
 function conditionsOf(roundTripMs: number, kind: NetworkKind): NetworkConditions {
   return {

@@ -4,9 +4,9 @@ import { Worker } from 'node:worker_threads';
 type Answer = { readonly result: unknown } | { readonly error: unknown };
 
 /**
- * `program` must answer each task with one message. A worker ends when `next` has no task for it (null). Results arrive in
- * any order, and `take` declares their type. If a worker throws or exits, `lose` gets its task, and a new worker
- * continues. Without `lose`, the pool rejects with an error that names the task.
+ * `program` must answer each task with one message. A worker ends when `next` has no task for it (null).
+ * Results arrive in any order, and `take` declares their type. If a worker throws or exits, `lose` gets its task,
+ * and a new worker continues. Without `lose`, the pool rejects with an error that names the task.
  */
 export async function runWorkerPool<Task extends object>(
   program: URL,

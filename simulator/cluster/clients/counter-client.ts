@@ -1,6 +1,7 @@
 /**
- * A client with a counter that may expire. Nobody else writes its key, so it knows each answer in advance: an increment adds exactly
- * one, and the key is there until its time to live has passed. After an unknown outcome, it takes a new key.
+ * A client with a counter that may expire. Nobody else writes its key, so it knows each answer in advance:
+ * an increment adds exactly one, and the key is there until its time to live has passed.
+ * After an unknown outcome, it takes a new key.
  */
 import { decode } from '#core/protobuf/index.js';
 import { CompareTarget, ModifyResponse } from '#proto/generated/messages.js';

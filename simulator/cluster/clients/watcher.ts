@@ -1,7 +1,7 @@
 /**
- * A client that watches some of the keys that others write. It has one watch at a time, ends it now and then, and begins
- * another: at the next change, or at a revision that it knows. Some watches are read slowly, and some not at all for a while,
- * so that they run out of credit.
+ * A client that watches some of the keys that others write. It has one watch at a time, ends it now and then,
+ * and begins another: at the next change, or at a revision that it knows. Some watches are read slowly,
+ * and some not at all for a while, so that they run out of credit.
  */
 import type { Change, Watch, WatchResult } from '#core/kv/index.js';
 import { decode } from '#core/protobuf/index.js';

@@ -78,7 +78,10 @@ export class Workload {
     return this.write(crowd);
   }
 
-  /** Returns null if the key already has the maximum number of callers that the check can handle, or if a call to a crowd is left out. */
+  /**
+   * Returns null if the key already has the maximum number of callers that the check can handle,
+   * or if a call to a crowd is left out.
+   */
   private draw(revision: number, onlyReads: boolean): Action | null {
     const { random } = this;
     if (!onlyReads && random.chance(0.08)) {

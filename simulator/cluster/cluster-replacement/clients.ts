@@ -1,4 +1,7 @@
-/** Clients that hold a lock and a watch while their cluster is replaced. They only record what they believe; the world checks it. */
+/**
+ * Clients that hold a lock and a watch while their cluster is replaced. They only record what they believe;
+ * the world checks it.
+ */
 import { decode, type Int64 } from '#core/protobuf/index.js';
 import {
   CompareTarget,
@@ -46,7 +49,10 @@ export class Beliefs {
   }
 }
 
-/** As the library: it has a session, and loses its lock with its lease or with its watch. It also writes the watched key. */
+/**
+ * As the library: it has a session, and loses its lock with its lease or with its watch.
+ * It also writes the watched key.
+ */
 export class LibraryClient extends ClientProcess {
   readonly beliefs = new Beliefs();
   isWriting = true;
@@ -143,7 +149,9 @@ export class Visitor extends ClientProcess {
   }
 }
 
-/** As etcd's Go client: it knows only its lease, and creates its watch again after the last revision if the stream ends. */
+/**
+ * As etcd's Go client: it knows only its lease, and creates its watch again after the last revision if the stream ends.
+ */
 export class EtcdClient extends ApiClient {
   readonly beliefs = new Beliefs();
   /** The cluster was replaced while this client ran. */

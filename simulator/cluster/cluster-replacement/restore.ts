@@ -16,7 +16,10 @@ import {
 } from '#services/node/cluster-choice.js';
 import type { SimulatedNode } from '../node/node.js';
 
-/** Makes a stopped node the first one of a new cluster of `nodes`. The command is killed after `operationsMax` of its disk. */
+/**
+ * Makes a stopped node the first one of a new cluster of `nodes`. The command is killed after
+ * `operationsMax` of its disk.
+ */
 export function restoreNode(
   { id: nodeId, name, disk }: SimulatedNode,
   nodes: readonly SimulatedNode[],

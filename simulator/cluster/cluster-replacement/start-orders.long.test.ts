@@ -1,6 +1,6 @@
 /**
- * After a disaster, nodes start with any disks, in any order, and the proxy restarts in between. No acknowledged key may
- * be hidden, unless the operator's restore has left it out.
+ * After a disaster, nodes start with any disks, in any order, and the proxy restarts in between.
+ * No acknowledged key may be hidden, unless the operator's restore has left it out.
  */
 import assert from 'node:assert/strict';
 import { SEED } from '#testing/jest/seed.js';

@@ -1,6 +1,7 @@
 /**
- * All nodes stop, and return with other data, while proxies and clients keep running. Raft's invariants do not hold across that, so
- * this world has its own: no id comes twice, no lock has two holders, and a watch is either exact or has ended with an error.
+ * All nodes stop, and return with other data, while proxies and clients keep running.
+ * Raft's invariants do not hold across that, so this world has its own: no id comes twice, no lock has two holders,
+ * and a watch is either exact or has ended with an error.
  */
 import { startOf, type Store } from '#core/kv/index.js';
 import type { Identity } from '#core/storage/index.js';

@@ -1,4 +1,6 @@
-/** Creates the users and enables authentication while the faults go on. Then it sets passwords again, which ends logins. */
+/**
+ * Creates the users and enables authentication while the faults go on. Then it sets passwords again, which ends logins.
+ */
 import type { MethodName, NewRequest } from '#core/api/methods.js';
 import { PermissionType } from '#proto/generated/messages.js';
 import { ApiClient, encoded, type ClientSetup, type Script } from './client.js';

@@ -1,4 +1,7 @@
-/** A client that makes the calls of the workload through etcd's API. It has no session: the proxy writes for it in its own. */
+/**
+ * A client that makes the calls of the workload through etcd's API. It has no session: the proxy
+ * writes for it in its own.
+ */
 import { methodWithNumber } from '#core/api/methods.js';
 import { answerOf, requestOf } from '../clients/actions.js';
 import type { Action, History } from '../oracle/index.js';

@@ -21,7 +21,10 @@ export class Candidates {
     this.calls.set(key, (this.calls.get(key) ?? 0) + 1);
   }
 
-  /** The winner has the oldest key at the revision of its response. So there is one at a time, and they win in the order of their keys. */
+  /**
+   * The winner has the oldest key at the revision of its response. So there is one at a time, and they win in the
+   * order of their keys.
+   */
   won(name: string, key: string, revision: number): void {
     const oldest = this.oldest(name, revision);
     if (oldest?.key !== key) {
@@ -44,8 +47,8 @@ export class Candidates {
   }
 
   /**
-   * A proxy has ended a call with an error, or because it was cancelled, although all its transactions succeeded. It must not leave a
-   * key, which would block the others.
+   * A proxy has ended a call with an error, or because it was cancelled, although all its transactions succeeded.
+   * It must not leave a key, which would block the others.
    */
   failed(method: MethodName, request: Uint8Array): void {
     if (method !== 'Lock' && method !== 'Campaign') return;

@@ -133,8 +133,8 @@ export abstract class ApiClient extends Process {
   }
 
   /**
-   * Makes a call, and returns its first response. It is cancelled after `patienceMs`, unless the faults have ended by then: from then
-   * on, every call must end by itself.
+   * Makes a call, and returns its first response. It is cancelled after `patienceMs`, unless the faults have ended by
+   * then: from then on, every call must end by itself.
    */
   protected *callWith(
     token: string,
@@ -162,7 +162,10 @@ export abstract class ApiClient extends Process {
     });
   }
 
-  /** The same as its user, who logs in when that is asked for. `onAttempt`: called before the request is sent, each time. */
+  /**
+   * The same as its user, who logs in when that is asked for. `onAttempt`: called before the
+   * request is sent, each time.
+   */
   protected *call(
     method: MethodName,
     request: Uint8Array,

@@ -1,6 +1,6 @@
 /**
- * A client that competes for a lock, or for the lead in an election. Each attempt has a lease of its own, which a stream keeps alive.
- * During the faults it often gives up. After them it must win once.
+ * A client that competes for a lock, or for the lead in an election. Each attempt has a lease of its own,
+ * which a stream keeps alive. During the faults it often gives up. After them it must win once.
  */
 import { decode, int64Of, type Int64 } from '#core/protobuf/index.js';
 import {
@@ -86,7 +86,10 @@ export class Contender extends ApiClient {
     return yield* this.lead(leader);
   }
 
-  /** Proclaims a value, and waits until it has observed it. It gives up only if it may have lost the lead, or during the faults. */
+  /**
+   * Proclaims a value, and waits until it has observed it. It gives up only if it may have lost the lead,
+   * or during the faults.
+   */
   private *lead(leader: LeaderKey | undefined): Script<string> {
     const { kind: name, candidates } = this;
     const request = encoded('Leader', { name });

@@ -1,4 +1,6 @@
-/** Small worlds in which the clients of etcd's API do most of the work, so that a few seeds reach their rare situations. */
+/**
+ * Small worlds in which the clients of etcd's API do most of the work, so that a few seeds reach their rare situations.
+ */
 import type { PlanOverrides } from '../plan.js';
 
 const SMALL: PlanOverrides['fixed'] = {

@@ -1,4 +1,7 @@
-/** A client that tries what it may not do, and guesses passwords. Once authentication is enabled, none of that may succeed. */
+/**
+ * A client that tries what it may not do, and guesses passwords. Once authentication is enabled,
+ * none of that may succeed.
+ */
 import type { MethodName } from '#core/api/methods.js';
 import { decode } from '#core/protobuf/index.js';
 import { AuthenticateResponse, WatchResponse } from '#proto/generated/messages.js';

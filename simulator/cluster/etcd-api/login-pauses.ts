@@ -1,6 +1,7 @@
 /**
- * Guessing is slow: after a new wrong password, a proxy sends no login of this user and address for a while. And each guess counts: the
- * proxy waits for its result, even if the client does not. Source: docs/decisions.md#passwords-and-logins.
+ * Guessing is slow: after a new wrong password, a proxy sends no login of this user and address for a while.
+ * And each guess counts: the proxy waits for its result, even if the client
+ * does not. Source: docs/decisions.md#passwords-and-logins.
  */
 import type { Caller } from '#core/envelope/frames.js';
 import { decode } from '#core/protobuf/index.js';

@@ -1,4 +1,7 @@
-/** gRPC between a client of etcd's API and a proxy. Each call has a stream of its own; the client cancels it by closing that. */
+/**
+ * gRPC between a client of etcd's API and a proxy. Each call has a stream of its own; the client
+ * cancels it by closing that.
+ */
 import type { MethodName } from '#core/api/methods.js';
 import type { Failure } from '#services/proxy/api/index.js';
 

@@ -1,4 +1,7 @@
-/** One call of etcd's API at a proxy: connects its machine to the client and to the router, as services/proxy/process/api/machines.ts does. */
+/**
+ * One call of etcd's API at a proxy: connects its machine to the client and to the router,
+ * as services/proxy/process/api/machines.ts does.
+ */
 import { METHODS, type Method, type MethodName } from '#core/api/methods.js';
 import { NO_BYTES, type Caller, type Reply } from '#core/envelope/frames.js';
 import type {
@@ -30,7 +33,9 @@ export class ServedCall implements CallPorts {
   private readonly machine: CallMachine;
   /** Events from the client wait here while the machine takes no requests. */
   private readonly waiting: CallEvent[] = [];
-  /** By the machine's id: what cancels a request, and the id of a watch at the router. Detached requests are not here. */
+  /**
+   * By the machine's id: what cancels a request, and the id of a watch at the router. Detached requests are not here.
+   */
   private readonly requests = new Map<number, () => void>();
   private readonly watches = new Map<number, number>();
   private firstRequest: Uint8Array = NO_BYTES;

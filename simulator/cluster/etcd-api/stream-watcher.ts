@@ -1,6 +1,7 @@
 /**
- * A client with several watches on one stream. It creates and cancels them, asks for their progress, and may read slowly. It sends requests
- * without waiting for the responses, and continues all watches on a new stream if the old one ends.
+ * A client with several watches on one stream. It creates and cancels them, asks for their progress,
+ * and may read slowly. It sends requests without waiting for the responses, and continues all watches on a new stream
+ * if the old one ends.
  */
 import { decode, encode, type Int64 } from '#core/protobuf/index.js';
 import { FilterType, WatchResponse } from '#proto/generated/messages.js';

@@ -1,4 +1,7 @@
-/** Sends the requests of the API through the fair queue to the router, as services/proxy/process/api/upstream.ts and queueing.ts do. */
+/**
+ * Sends the requests of the API through the fair queue to the router,
+ * as services/proxy/process/api/upstream.ts and queueing.ts do.
+ */
 import { asAdmitted, laneOfMethod, type Admission } from '#core/admission/admission.js';
 import { errorRule } from '#core/api/errors.js';
 import { METHODS, type Method } from '#core/api/methods.js';

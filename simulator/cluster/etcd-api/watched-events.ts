@@ -1,6 +1,6 @@
 /**
- * Compares what one watch of etcd's API gets with the committed history: each event of its keys once, in order, and each revision as
- * a whole. No progress is ahead of the events, or behind them. Source: etcd's API guarantees.
+ * Compares what one watch of etcd's API gets with the committed history: each event of its keys once, in order,
+ * and each revision as a whole. No progress is ahead of the events, or behind them. Source: etcd's API guarantees.
  */
 import type { Pair } from '#core/kv/index.js';
 import {

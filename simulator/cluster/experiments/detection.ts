@@ -1,4 +1,7 @@
-/** A quiet cluster in which processes pause, the network changes, and leaders vanish. It measures what the failure detector makes of that. */
+/**
+ * A quiet cluster in which processes pause, the network changes, and leaders vanish.
+ * It measures what the failure detector makes of that.
+ */
 import { quietPlan } from './availability.js';
 import type { SimulatedNode } from '../node/node.js';
 import type { Parameters } from '../plan.js';
@@ -70,7 +73,10 @@ export class DetectionWorld {
     return this.#term - before;
   }
 
-  /** The leader falls silent for a while, or until `comesBack`. Returns the longest time for which a call has waited, ms. */
+  /**
+   * The leader falls silent for a while, or until `comesBack`. Returns the longest time for which a
+   * call has waited, ms.
+   */
   loseLeader(comesBack: () => boolean = () => false): number {
     const { world, leader } = this;
     const { history, now: lostAt } = world;

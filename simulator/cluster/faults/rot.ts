@@ -1,7 +1,7 @@
 /**
- * Damage to old data by a bad disk: a flipped bit, or a sector from another place. It spares the last note of the log and
- * what follows it. Damage after the last confirmed entry looks like a torn tail, so it may cost the later entries
- * (core/storage/FORMAT.md, "What cannot be detected").
+ * Damage to old data by a bad disk: a flipped bit, or a sector from another place.
+ * It spares the last note of the log and what follows it. Damage after the last confirmed entry looks like a torn tail,
+ * so it may cost the later entries (core/storage/FORMAT.md, "What cannot be detected").
  */
 import { fromBytes } from '#core/kv/index.js';
 import type { Random } from '../random.js';

@@ -1,7 +1,7 @@
 /**
- * A node that has started does not serve the past (docs/decisions.md#incomplete-state). It answers no stale read before it has
- * replayed its log. Before it has what the running nodes had at its start, it is no healthy follower, and it answers stale reads
- * only if it has waited for a leader.
+ * A node that has started does not serve the past (docs/decisions.md#incomplete-state).
+ * It answers no stale read before it has replayed its log. Before it has what the running nodes had at its start,
+ * it is no healthy follower, and it answers stale reads only if it has waited for a leader.
  */
 import { PropertyBroken } from './broken.js';
 import type { NodeView } from './view.js';

@@ -1,6 +1,6 @@
 /**
- * Compares what a watch gets with the committed history: each change of its keys once, in order, and with its values. All
- * changes of a revision come in one message, unless the message says that more follow.
+ * Compares what a watch gets with the committed history: each change of its keys once, in order, and with its values.
+ * All changes of a revision come in one message, unless the message says that more follow.
  */
 import { isBefore, startOf } from '#core/kv/data/history-position.js';
 import { inRange } from '#core/kv/data/key-range.js';

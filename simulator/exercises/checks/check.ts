@@ -1,4 +1,6 @@
-/** A check is a short scenario that every right rule passes. This file has its type, and the parts that checks share. */
+/**
+ * A check is a short scenario that every right rule passes. This file has its type, and the parts that checks share.
+ */
 import type { CallStatus, Playground } from '../../playground/index.js';
 
 export interface Step {

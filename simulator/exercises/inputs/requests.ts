@@ -1,4 +1,7 @@
-/** The inputs for the rules of requests, smallest first: where reads go, what waits in the proxy, and which write is a repeat. */
+/**
+ * The inputs for the rules of requests, smallest first: where reads go, what waits in the proxy,
+ * and which write is a repeat.
+ */
 import { BOUNDARIES, mustReturn, range, type Trial } from './trial.js';
 
 interface ClusterNode {

@@ -1,4 +1,7 @@
-/** A trial calls a student's function with one input, without a cluster. This file has its type, and the parts that trials share. */
+/**
+ * A trial calls a student's function with one input, without a cluster. This file has its type,
+ * and the parts that trials share.
+ */
 import type { Answer, Ask } from '../catalogue.js';
 
 export interface Mistake {
@@ -31,7 +34,9 @@ export const mayReturnEither =
 export const range = (first: number, last: number): number[] =>
   Array.from({ length: last - first + 1 }, (_, index) => first + index);
 
-/** Here a number gets another digit or bit. That breaks a comparison of texts, and two numbers that are packed into one. */
+/**
+ * Here a number gets another digit or bit. That breaks a comparison of texts, and two numbers that are packed into one.
+ */
 export const BOUNDARIES = [10, 100, 1_000, 2 ** 16, 1e6, 2 ** 31, 2 ** 32, 1e12];
 
 /** Sorts by the largest number of each item, and then by the sum. So the first mistake is the easiest to understand. */

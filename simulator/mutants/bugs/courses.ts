@@ -1,6 +1,6 @@
 /**
- * The worlds in which the simulator looks for each mutant. Random worlds rarely reach most of these situations, and spend
- * their time on other things.
+ * The worlds in which the simulator looks for each mutant. Random worlds rarely reach most of these situations,
+ * and spend their time on other things.
  */
 import type { FaultKind, PlanOverrides } from '../../cluster/index.js';
 

@@ -1,4 +1,6 @@
-/** Short reads through the production router, at members that apply the writes late. `RoutedMembers` checks their order. */
+/**
+ * Short reads through the production router, at members that apply the writes late. `RoutedMembers` checks their order.
+ */
 import { METHODS } from '#core/api/methods.js';
 import { decode, encode } from '#core/protobuf/index.js';
 import {

@@ -1,6 +1,6 @@
 /**
- * A lesson in one text file: the texts of `texts.ts`, with the statements of the scenario between them, indented by four
- * spaces. Any Markdown reader shows it.
+ * A lesson in one text file: the texts of `texts.ts`, with the statements of the scenario between them,
+ * indented by four spaces. Any Markdown reader shows it.
  *
  *     # The leader fails
  *     Another node takes over.

@@ -41,7 +41,8 @@
  * NODE       = a node's name | a NAME | "leader"                     the current leader
  * ```
  *
- * - A `set` or `delete` without `expect` must succeed. With only `as`, it is sent, and `until call NAME done` checks it later.
+ * - A `set` or `delete` without `expect` must succeed. With only `as`, it is sent,
+ *   and `until call NAME done` checks it later.
  * - `rule NAME off` names a mutant (simulator/mutants). `off then on` runs the steps twice.
  * - `once` sends a write without a session. `broken` and `sound` check the simulator's invariants.
  * - `rule`, `once`, `broken`, `sound`, `sending` and `lose-power` work only in the simulator.

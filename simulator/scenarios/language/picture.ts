@@ -1,4 +1,7 @@
-/** Parses the lines `draw`, `arrows` and `mark`, with which a lesson says what the dashboard shows. They never change a run. */
+/**
+ * Parses the lines `draw`, `arrows` and `mark`, with which a lesson says what the dashboard shows.
+ * They never change a run.
+ */
 import { MESSAGE_KINDS } from '../../playground/index.js';
 import type { Line } from './line.js';
 import { ScenarioError } from './scenario-error.js';

@@ -1,4 +1,7 @@
-/** One connection that sends many copies of a request, on any transport. It copies bytes and decodes nothing, so it is cheap. */
+/**
+ * One connection that sends many copies of a request, on any transport. It copies bytes and decodes
+ * nothing, so it is cheap.
+ */
 import { constants, type ClientHttp2Session } from 'node:http2';
 import type { Duplex } from 'node:stream';
 import { gzipSync } from 'node:zlib';
@@ -74,7 +77,10 @@ export class Channel {
     );
   }
 
-  /** Sends up to `count` copies. `payload` is JSON for the gateway and the WebSocket. Returns the calls, and the copies in each. */
+  /**
+   * Sends up to `count` copies. `payload` is JSON for the gateway and the WebSocket. Returns the calls,
+   * and the copies in each.
+   */
   send(target: Target, payload: Buffer, count: number): { calls: number; copies: number } {
     const { transport, method, path, name } = target;
     const isStream = transport === 'envelope' || method?.requestStream === true;

@@ -1,6 +1,6 @@
 /**
- * The envelope stream. It knows just enough of the protocol to get past the greeting, to open a session, and to find the
- * request of each reply. Requests of all kinds then come in any order.
+ * The envelope stream. It knows just enough of the protocol to get past the greeting, to open a session,
+ * and to find the request of each reply. Requests of all kinds then come in any order.
  */
 import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import type protobuf from 'protobufjs';

@@ -1,4 +1,7 @@
-/** Lists and reads the files of a node, without a pause. The requests are valid: it looks for a moment in which nobody checks the rights. */
+/**
+ * Lists and reads the files of a node, without a pause. The requests are valid: it looks for a moment in which
+ * nobody checks the rights.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { frame, openCall } from '../grpc.js';
 import { allFields, decode, describe, encode, withValues, type Value } from '../inputs/message.js';

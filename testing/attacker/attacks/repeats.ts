@@ -1,4 +1,6 @@
-/** A user who may write sends each transaction twice with one request id. After each, a normal client must be served. */
+/**
+ * A user who may write sends each transaction twice with one request id. After each, a normal client must be served.
+ */
 import { status } from '@grpc/grpc-js';
 import { CallFailed, HonestClient } from '../checks/honest-client.js';
 import { Violation } from '../checks/violation.js';
@@ -12,7 +14,9 @@ const ANSWER_MS_MAX = 1_500;
 /** Other errors depend on the moment, or say that the outcome is unknown. */
 const FINAL: readonly (number | null)[] = [status.INVALID_ARGUMENT, status.PERMISSION_DENIED];
 
-/** `root`: a normal client of the first proxy. `token`: of a user who may write `OWN_KEYS`. Rejects with a `Violation`. */
+/**
+ * `root`: a normal client of the first proxy. `token`: of a user who may write `OWN_KEYS`. Rejects with a `Violation`.
+ */
 export async function attackRepeats(
   deployment: Deployment,
   root: HonestClient,

@@ -1,4 +1,7 @@
-/** Attacks by size and by number, which work on any target. Their rate is bounded, so they test the defence and not the processor. */
+/**
+ * Attacks by size and by number, which work on any target. Their rate is bounded, so they test the defence
+ * and not the processor.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Attacker } from '../checks/inspector.js';
 import { jsonOf } from '../inputs/http.js';

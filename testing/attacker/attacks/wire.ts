@@ -1,4 +1,6 @@
-/** Attacks below the methods: on TCP, HTTP/2 and HTTP/1.1. No table of ours lists these, so they are written by hand. */
+/**
+ * Attacks below the methods: on TCP, HTTP/2 and HTTP/1.1. No table of ours lists these, so they are written by hand.
+ */
 import type { Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { METHODS } from '#core/api/methods.js';

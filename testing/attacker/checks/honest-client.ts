@@ -54,8 +54,8 @@ export class HonestClient {
   }
 
   /**
-   * Sends the request, and again only after `overloaded`. `name`: such as `KV/Put`. In the response, bytes are base64, and
-   * 64-bit numbers are strings. Rejects with `CallFailed`.
+   * Sends the request, and again only after `overloaded`. `name`: such as `KV/Put`. In the response, bytes are base64,
+   * and 64-bit numbers are strings. Rejects with `CallFailed`.
    */
   call<Response = object>(
     name: string,

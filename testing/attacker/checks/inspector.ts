@@ -121,7 +121,10 @@ export class Inspector {
     await this.check(failure, deathMsMax);
   }
 
-  /** Call it when the attackers have hung up. New clients at their addresses must get prompt answers too. Rejects with a `Violation`. */
+  /**
+   * Call it when the attackers have hung up. New clients at their addresses must get prompt answers too.
+   * Rejects with a `Violation`.
+   */
   async checkRecovery(addresses: readonly string[], recoveryMs?: number): Promise<void> {
     const use = (address: string) => this.#useAsNewClient(address);
     const problem = await violationOf(
@@ -142,7 +145,10 @@ export class Inspector {
     );
   }
 
-  /** Rejects with a `Violation`: with `known`, unless it finds its cause. `deathMsMax`: how long it waits for the end of a process. */
+  /**
+   * Rejects with a `Violation`: with `known`, unless it finds its cause. `deathMsMax`: how long it waits for
+   * the end of a process.
+   */
   async check(known: Violation | null = null, deathMsMax = CONSEQUENCE_MS_MAX): Promise<void> {
     const problem = known ?? (await violationOf(this.#use()));
     if (problem?.check === 'not-served') {
@@ -160,7 +166,10 @@ export class Inspector {
     if (problem !== null) throw problem;
   }
 
-  /** Gives an attack the login of a user who may write, and then checks. The attack must delete its keys. Rejects with a `Violation`. */
+  /**
+   * Gives an attack the login of a user who may write, and then checks. The attack must delete its keys.
+   * Rejects with a `Violation`.
+   */
   async lendLogin(attack: (token: string) => Promise<void>): Promise<void> {
     this.#last = null;
     await attack(this.#tokens.get('app') ?? '');
@@ -205,7 +214,10 @@ export class Inspector {
     );
   }
 
-  /** Writes and reads through each proxy. A call without a login waits in another share of the queue, so it makes one too. */
+  /**
+   * Writes and reads through each proxy. A call without a login waits in another share of the queue,
+   * so it makes one too.
+   */
   async #useAsNewClient(address: string): Promise<void> {
     for (const client of this.#clientsAt(address)) {
       try {

@@ -1,4 +1,7 @@
-/** A user who is logged in, has another address than the attackers, and works through each proxy during an attack: with etcd's API, and with our library. */
+/**
+ * A user who is logged in, has another address than the attackers, and works through each proxy during an attack:
+ * with etcd's API, and with our library.
+ */
 import { once } from 'node:events';
 import { get } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -52,7 +55,10 @@ export class PoliteUser {
     return Math.max(0, ...[...this.#pending].map(({ since }) => performance.now() - since));
   }
 
-  /** Works until the signal comes, and returns the number of its writes. Then it rejects with a `Violation` if any call has failed. */
+  /**
+   * Works until the signal comes, and returns the number of its writes. Then it rejects with a `Violation` if
+   * any call has failed.
+   */
   async work(
     clients: readonly HonestClient[],
     token: string,

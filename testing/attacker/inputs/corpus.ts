@@ -1,6 +1,6 @@
 /**
- * Chooses the next request. Responses guide it, as coverage guides other fuzzers: it keeps some requests for each kind of
- * response, and mutates them further. So it finds out by itself which requests pass the first checks.
+ * Chooses the next request. Responses guide it, as coverage guides other fuzzers: it keeps some requests for each kind
+ * of response, and mutates them further. So it finds out by itself which requests pass the first checks.
  */
 import type protobuf from 'protobufjs';
 import type { Random } from '#simulator/cluster/random.js';
@@ -8,7 +8,10 @@ import { Generator } from './generator.js';
 import { allFields, encode, isMessage, type Message } from './message.js';
 import { mutate, withEachEnumValue, withEachLimit, withReplaced } from './mutations.js';
 
-/** The user that sends a request, and the port. The same request has another effect for another user, or at another kind of port. */
+/**
+ * The user that sends a request, and the port. The same request has another effect for another user,
+ * or at another kind of port.
+ */
 export interface Sender {
   readonly user: string | null;
   readonly port: string;
@@ -39,7 +42,9 @@ class Pool {
     return planned;
   }
 
-  /** True the 1st, 4th, 16th, ... time. Once is not enough, because a request is lost if an earlier one ends its stream. */
+  /**
+   * True the 1st, 4th, 16th, ... time. Once is not enough, because a request is lost if an earlier one ends its stream.
+   */
   isDue(occasion: string): boolean {
     const count = (this.#occasions.get(occasion) ?? 0) + 1;
     this.#occasions.set(occasion, count);
@@ -88,7 +93,9 @@ export class Corpus {
     }
   }
 
-  /** `text`: the message of the error. The request is also sent with other enum values, and a quoted string very large. */
+  /**
+   * `text`: the message of the error. The request is also sent with other enum values, and a quoted string very large.
+   */
   refused(sender: Sender, request: Message, text: string): void {
     const pool = this.#poolOf(request.type);
     const kind = text.replace(/".*"|\d+/gs, '').slice(0, 40);

@@ -1,4 +1,6 @@
-/** What an attacker knows before the first response: names from the documents, and values that programs often get wrong. */
+/**
+ * What an attacker knows before the first response: names from the documents, and values that programs often get wrong.
+ */
 
 /** Fields with similar names share their values. The first pattern that matches counts. */
 const TOPICS: readonly (readonly [RegExp, string])[] = [

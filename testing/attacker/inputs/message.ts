@@ -1,7 +1,7 @@
 /**
- * Protobuf messages as lists of fields. Unlike the objects of a generated codec, they can hold everything that the wire can:
- * any number in any field, unknown and repeated fields, and tags without a value.
- * Source: https://protobuf.dev/programming-guides/encoding/
+ * Protobuf messages as lists of fields. Unlike the objects of a generated codec, they can hold
+ * everything that the wire can: any number in any field, unknown and repeated fields, and tags without
+ * a value. Source: https://protobuf.dev/programming-guides/encoding/
  */
 import protobuf from 'protobufjs';
 import { fieldOf, messageTypeOf } from './schema.js';

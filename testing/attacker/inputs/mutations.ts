@@ -1,6 +1,7 @@
 /**
- * General rules that make a plausible protobuf message hostile. No rule knows a particular message or field. The hostile client
- * applies them to messages with a schema (`mutate`), and the fuzzer to encoded messages without one (`mutateWire`).
+ * General rules that make a plausible protobuf message hostile. No rule knows a particular message or field.
+ * The hostile client applies them to messages with a schema (`mutate`), and the fuzzer to encoded messages
+ * without one (`mutateWire`).
  */
 import type protobuf from 'protobufjs';
 import type { Random } from '#simulator/cluster/random.js';
@@ -145,7 +146,9 @@ const unknownField: Rule = ({ random, generator, message: { fields } }) => {
   return fields.toSpliced(random.below(fields.length + 1), 0, ...added);
 };
 
-/** Fields of an outer message in an inner one. Tags that some decoders take for the end of a message may surround them. */
+/**
+ * Fields of an outer message in an inner one. Tags that some decoders take for the end of a message may surround them.
+ */
 const misplacedFields: Rule = ({ random, generator, message, outer }) => {
   const type = random.chance(0.7) ? outer[0] : outer.at(-1);
   if (type === undefined || type.fieldsArray.length === 0) return null;
@@ -209,7 +212,10 @@ const UNTYPED_RULES = weighted([
   [unknownField, 1],
 ]);
 
-/** Applies one to three rules to an encoded message. Sometimes it changes single bytes instead, as it does if they are no message. */
+/**
+ * Applies one to three rules to an encoded message. Sometimes it changes single bytes instead, as it does if
+ * they are no message.
+ */
 export function mutateWire(random: Random, bytes: Uint8Array): Uint8Array {
   let message = random.chance(0.15) ? null : decodeUntyped(Buffer.from(bytes));
   if (message === null) return mutateBytes(random, bytes);
@@ -276,8 +282,9 @@ export function withReplaced(
 }
 
 /**
- * The message with each limit in each of its numbers, one at a time. This includes the numbers of inner messages, also of
- * optional ones that are absent. It leaves out the numbers of an envelope, because an error there ends the whole stream.
+ * The message with each limit in each of its numbers, one at a time. This includes the numbers of inner messages,
+ * also of optional ones that are absent. It leaves out the numbers of an envelope, because an error there
+ * ends the whole stream.
  */
 export function withEachLimit(generator: Generator, message: Message, depth = 0): Message[] {
   const { type } = message;

@@ -63,7 +63,10 @@ export interface NodeMethod extends Method {
 
 const nodeMethods = new WeakMap<protobuf.Root, readonly NodeMethod[]>();
 
-/** The methods whose messages can be the payload of a request or reply of the envelope stream. `type`: any type of the schema. */
+/**
+ * The methods whose messages can be the payload of a request or reply of the envelope stream.
+ * `type`: any type of the schema.
+ */
 export function nodeMethodsOf({ root }: protobuf.Type): readonly NodeMethod[] {
   const found =
     nodeMethods.get(root) ??
@@ -75,7 +78,10 @@ export function nodeMethodsOf({ root }: protobuf.Type): readonly NodeMethod[] {
   return found;
 }
 
-/** The type of the message in this field; null if it holds none. Descriptors do not say that the bytes of a position are one. */
+/**
+ * The type of the message in this field; null if it holds none. Descriptors do not say that the bytes
+ * of a position are one.
+ */
 export function messageTypeOf(field: protobuf.Field): protobuf.Type | null {
   if (field.resolvedType instanceof protobuf.Type) return field.resolvedType;
   const isPosition = field.type === 'bytes' && field.name === 'position';

@@ -31,7 +31,9 @@ function nested(steps: readonly object[]): object {
   );
 }
 
-/** A transaction without a put or a delete in any branch would be a read, which is not in the log and has no request id. */
+/**
+ * A transaction without a put or a delete in any branch would be a read, which is not in the log and has no request id.
+ */
 function writeOf(steps: readonly object[]): object {
   return { ...nested(steps), failure: [{ request_put: { key: OWN_KEYS.key } }] };
 }
@@ -61,8 +63,8 @@ export class Transactions {
   }
 
   /**
-   * For each pair of kinds: very many steps on one key each, and then many steps on all keys. Before them, and after each one that
-   * deletes the keys, a transaction puts them.
+   * For each pair of kinds: very many steps on one key each, and then many steps on all keys.
+   * Before them, and after each one that deletes the keys, a transaction puts them.
    */
   *large(): Iterable<Transaction> {
     const puts = many(KEYS, (at) => ({ request_put: { key: keyOf(`k${at}`) } }));

@@ -20,7 +20,10 @@ Exit code 77: the lab cannot run on this machine; the output says what is missin
 
 const say = (line: string) => process.stdout.write(`${line}\n`);
 
-/** Returns the exit status. The caller must exit with it, because servers and instances still run. The guardian ends them. */
+/**
+ * Returns the exit status. The caller must exit with it, because servers and instances still run.
+ * The guardian ends them.
+ */
 export async function runLab<World>(course: Course<World>): Promise<number> {
   const { values } = parseArgs({
     options: {

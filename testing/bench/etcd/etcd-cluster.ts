@@ -7,7 +7,10 @@ import { ClusterProcess, until, type Placement } from '#tools/cluster/index.js';
 import { choosePort } from '#tools/cluster/ports.js';
 import { EtcdConnection } from './etcd-connection.js';
 
-/** A shell script that runs etcd. A background shell kills etcd when the pipe from the parent closes, and removes the directory `$0`, if any. */
+/**
+ * A shell script that runs etcd. A background shell kills etcd when the pipe from the parent closes,
+ * and removes the directory `$0`, if any.
+ */
 const GUARD = 'exec 3<&0; { read _ <&3; kill -9 $$; test -z "$0" || rm -rf "$0"; } & exec "$@"';
 
 export interface EtcdClusterOptions {

@@ -1,4 +1,7 @@
-/** Unary calls with encoded messages to a server with etcd's API. It uses grpc-js, so it shares no code with the HTTP/2 of our servers. */
+/**
+ * Unary calls with encoded messages to a server with etcd's API. It uses grpc-js, so it shares no code with the
+ * HTTP/2 of our servers.
+ */
 import { promisify } from 'node:util';
 import { Client, connectivityState, credentials, Metadata } from '@grpc/grpc-js';
 import { METHODS } from '#core/api/methods.js';
@@ -54,8 +57,8 @@ export class EtcdConnection {
   }
 
   /**
-   * `path`: such as `/etcdserverpb.KV/Put`. `token`: the login of a user. Resolves with the encoded response; rejects with a
-   * `StatusError`.
+   * `path`: such as `/etcdserverpb.KV/Put`. `token`: the login of a user. Resolves with the encoded response;
+   * rejects with a `StatusError`.
    */
   call(path: string, message: Uint8Array, token = ''): Promise<Buffer> {
     const metadata = new Metadata();

@@ -16,7 +16,10 @@ export interface ProxyPlace {
   readonly process: ClusterProcess;
 }
 
-/** Prepares a proxy on free ports, with `settings` added to its environment. Its log goes to the directory of the cluster. */
+/**
+ * Prepares a proxy on free ports, with `settings` added to its environment.
+ * Its log goes to the directory of the cluster.
+ */
 export async function proxyFor(
   etcd: EtcdCluster,
   name: string,

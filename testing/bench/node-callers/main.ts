@@ -1,6 +1,6 @@
 /**
- * The load of a Node program: `main.js relevo|etcd3 FOLDER`. Like the load generator in Go, it reads tasks and prints results
- * as lines of JSON, and uses the same keys. A failed call ends it.
+ * The load of a Node program: `main.js relevo|etcd3 FOLDER`. Like the load generator in Go, it reads tasks and prints
+ * results as lines of JSON, and uses the same keys. A failed call ends it.
  */
 import { randomBytes } from 'node:crypto';
 import { createInterface } from 'node:readline';

@@ -1,4 +1,6 @@
-/** Records the fixtures of the release in package.json, with a real node and the real commands. It never replaces any. */
+/**
+ * Records the fixtures of the release in package.json, with a real node and the real commands. It never replaces any.
+ */
 import { execFileSync } from 'node:child_process';
 import {
   appendFileSync,

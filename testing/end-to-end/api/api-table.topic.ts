@@ -1,5 +1,6 @@
 /**
- * Calls each row of the table of methods: over gRPC and through the JSON gateway, in front of a node and in front of etcd.
+ * Calls each row of the table of methods: over gRPC and through the JSON gateway, in front of a node
+ * and in front of etcd.
  */
 import { Client, credentials, Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { ALL_METHODS, METHODS, type Method, type MethodName } from '#core/api/methods.js';

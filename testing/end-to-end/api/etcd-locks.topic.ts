@@ -1,5 +1,6 @@
 /**
- * etcd's services Lock and Election, which the clients for Java and Rust use: in front of Relevo's nodes, and of an etcd cluster.
+ * etcd's services Lock and Election, which the clients for Java and Rust use: in front of Relevo's nodes,
+ * and of an etcd cluster.
  */
 import { makeClientConstructor, status, type Client, type ServiceDefinition } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';

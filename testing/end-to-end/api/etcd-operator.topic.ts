@@ -1,4 +1,7 @@
-/** What an operator of etcd sees while nodes join or fail, or the data is full. The comparison with etcd has no such events. */
+/**
+ * What an operator of etcd sees while nodes join or fail, or the data is full.
+ * The comparison with etcd has no such events.
+ */
 import { Subject } from '../../etcd/behaviours/subject.js';
 import { afterTest, ownCluster, sharedCluster, until, type Fixture } from '../fixture.js';
 

@@ -1,4 +1,7 @@
-/** Watches of etcd's API, for revisions that the nodes send in several messages. No further write follows such a revision. */
+/**
+ * Watches of etcd's API, for revisions that the nodes send in several messages.
+ * No further write follows such a revision.
+ */
 import { NO_BYTES } from '#core/envelope/frames.js';
 import {
   DeleteRangeRequest,

@@ -1,4 +1,6 @@
-/** The TypeScript examples in docs/clients.md, as they are printed there. A comment `prints:` has the expected output. */
+/**
+ * The TypeScript examples in docs/clients.md, as they are printed there. A comment `prints:` has the expected output.
+ */
 import { readFileSync } from 'node:fs';
 import { format } from 'node:util';
 import { compileFunction } from 'node:vm';

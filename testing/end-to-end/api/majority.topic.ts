@@ -1,4 +1,6 @@
-/** A cluster works as long as it has a majority. commands/members.topic.ts has a cluster of five nodes that loses two. */
+/**
+ * A cluster works as long as it has a majority. commands/members.topic.ts has a cluster of five nodes that loses two.
+ */
 import type { RelevoError } from '#services/client/index.js';
 import { emptyCluster, followersOf } from '../fixture.js';
 

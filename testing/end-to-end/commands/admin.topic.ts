@@ -1,4 +1,6 @@
-/** The administrative calls to a proxy and to the nodes: their view of the cluster, and a transfer of the leadership. */
+/**
+ * The administrative calls to a proxy and to the nodes: their view of the cluster, and a transfer of the leadership.
+ */
 import { Load } from '../../load/load.js';
 import { StatusClient, ExitCode, exitCodeForError } from '#services/client/cli/index.js';
 import { Relevo, type Transfer } from '#services/client/index.js';

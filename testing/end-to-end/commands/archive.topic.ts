@@ -1,4 +1,6 @@
-/** The continuous backup with real clusters and a real folder. simulator/archive/ has the faults that need no process. */
+/**
+ * The continuous backup with real clusters and a real folder. simulator/archive/ has the faults that need no process.
+ */
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';

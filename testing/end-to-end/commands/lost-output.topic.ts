@@ -1,6 +1,6 @@
 /**
- * Exit code 0 means that all output was written. The commands of `relevo` run here with an output that fails. A limit on the size of
- * files acts like a disk that fills: first a short write, then an error.
+ * Exit code 0 means that all output was written. The commands of `relevo` run here with an output that fails.
+ * A limit on the size of files acts like a disk that fills: first a short write, then an error.
  */
 import { spawnSync } from 'node:child_process';
 import {

@@ -1,4 +1,7 @@
-/** Makes the usual mistakes of a first installation, and checks that the messages name them. Each host is a network namespace. */
+/**
+ * Makes the usual mistakes of a first installation, and checks that the messages name them.
+ * Each host is a network namespace.
+ */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -16,7 +19,9 @@ const HOSTS = ['ada', 'bob', 'cy', 'proxy', 'client', 'outsider'] as const;
 type Host = (typeof HOSTS)[number];
 const NODE_HOSTS = ['ada', 'bob', 'cy'] as const;
 const NODE = { NODES: '172.31.0.11,172.31.0.12,172.31.0.13', PLAINTEXT: 'all' };
-/** On a slow machine, the first message of a command and a restart of two nodes take longer than the default queue time. */
+/**
+ * On a slow machine, the first message of a command and a restart of two nodes take longer than the default queue time.
+ */
 const PROXY = { ...NODE, PROXY_HOST: '172.31.0.14', QUEUE_TIMEOUT: '30s' };
 /** The id of the user and the group `nobody`. */
 const NOBODY = 65_534;

@@ -1,4 +1,7 @@
-/** Clusters whose processes crash, freeze or are slow. The topics that share a cluster come last, so that it is not idle for long. */
+/**
+ * Clusters whose processes crash, freeze or are slow. The topics that share a cluster come last,
+ * so that it is not idle for long.
+ */
 import './slow-connections.topic.js';
 import './scenarios.topic.js';
 import './clocks.topic.js';

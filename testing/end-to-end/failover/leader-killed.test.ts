@@ -1,4 +1,7 @@
-/** The main scenario, with real processes and the shipped timers. It is the only test with a cluster that `npm test` runs. */
+/**
+ * The main scenario, with real processes and the shipped timers. It is the only test with a cluster
+ * that `npm test` runs.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { waitForEqualFiles } from '#tools/cluster/index.js';

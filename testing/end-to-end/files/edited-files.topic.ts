@@ -1,4 +1,7 @@
-/** An edit on the files of a running node loses no acknowledged write. The node is alone, so it can get nothing from others. */
+/**
+ * An edit on the files of a running node loses no acknowledged write. The node is alone, so it can get
+ * nothing from others.
+ */
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { COMMITTED, IDENTITY, KEYS, segmentPath } from '#core/storage/paths.js';

@@ -37,7 +37,9 @@ export function writeBackup(file: string, mib: number): string {
   return hash.digest('hex');
 }
 
-/** The SHA-256 of all keys with their values, revisions and versions. It does not depend on when the backup was taken. */
+/**
+ * The SHA-256 of all keys with their values, revisions and versions. It does not depend on when the backup was taken.
+ */
 export async function checksumOfKeys(file: string): Promise<string> {
   const hash = createHash('sha256');
   for await (const line of createInterface({ input: createReadStream(file) })) {

@@ -1,6 +1,7 @@
 /**
- * `npm run proof -- backup-check`: backups of any size, there and back, with equal checksums and little memory. Ends with exit
- * status 1 if a checksum differs or a command needs too much memory, and with 77 on a machine other than Linux.
+ * `npm run proof -- backup-check`: backups of any size, there and back, with equal checksums and little memory.
+ * Ends with exit status 1 if a checksum differs or a command needs too much memory, and with 77 on a
+ * machine other than Linux.
  */
 import { mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';

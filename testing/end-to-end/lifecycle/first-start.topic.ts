@@ -3,7 +3,9 @@ import { IS_FULL_SIZE } from '../../jest/size.js';
 import { idleCluster, until, untilLive } from '../fixture.js';
 import { changeSettings, logOf } from '../processes.js';
 
-/** The proof tries all 24. In CI, ada is the last node in by-hand.topic.ts, and the first in five-terminals.topic.ts. */
+/**
+ * The proof tries all 24. In CI, ada is the last node in by-hand.topic.ts, and the first in five-terminals.topic.ts.
+ */
 const ORDERS = IS_FULL_SIZE ? permutations(['ada', 'bob', 'cy', 'proxy']) : [];
 
 describe('the first start', () => {

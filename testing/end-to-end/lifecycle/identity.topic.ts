@@ -1,4 +1,6 @@
-/** No generated id comes twice, and running clients notice a cluster with other data. docs/decisions.md#epochs says why. */
+/**
+ * No generated id comes twice, and running clients notice a cluster with other data. docs/decisions.md#epochs says why.
+ */
 import { once } from 'node:events';
 import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -4,7 +4,9 @@ import { ONE_NODE, ownCluster, until, untilLive, untilRecorded, type Fixture } f
 import { logOf, wipe } from '../processes.js';
 import { runService, type Environment } from '../service.js';
 
-/** The exit status of `relevo cluster` and `relevo doctor`. It is copied here, because users' scripts depend on it too. */
+/**
+ * The exit status of `relevo cluster` and `relevo doctor`. It is copied here, because users' scripts depend on it too.
+ */
 const NONE_TO_SPARE = 6;
 const SERVICES = ['leader', 'follower', 'proxy'] as const;
 

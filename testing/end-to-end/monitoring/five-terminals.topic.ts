@@ -9,7 +9,10 @@ import { FIRST_NODE_ID, folderWithDotEnv } from '../by-hand.js';
 import { afterTest, outputOf, relevo, until } from '../fixture.js';
 import { startService, type Running } from '../service.js';
 
-/** If the first campaign of ada gets no answer, its timer still expires first. After a crash, the test waits for that of bob. */
+/**
+ * If the first campaign of ada gets no answer, its timer still expires first. After a crash,
+ * the test waits for that of bob.
+ */
 const ELECTION_TIMEOUTS = { ada: '3s', bob: '6s', cy: '9s' };
 const CTRL = { C: '\x03', Q: '\x11', S: '\x13' };
 

@@ -1,4 +1,7 @@
-/** The package as install.sh uses it: one file, unpacked outside the project. Only the `.env` in each service's folder differs. */
+/**
+ * The package as install.sh uses it: one file, unpacked outside the project. Only the `.env` in each
+ * service's folder differs.
+ */
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';

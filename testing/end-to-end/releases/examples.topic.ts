@@ -1,4 +1,7 @@
-/** The test in docs/clients.md and the programs in examples/, as a developer uses them: in a project that has installed the package. */
+/**
+ * The test in docs/clients.md and the programs in examples/, as a developer uses them: in a project that has
+ * installed the package.
+ */
 import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';

@@ -25,7 +25,9 @@ export function npm(cwd: string, ...words: string[]): string {
   return execaSync('npm', [...flags, ...words], { cwd }).stdout;
 }
 
-/** Copies these files of the repository to a temporary folder that shares its packages. The caller removes the folder. */
+/**
+ * Copies these files of the repository to a temporary folder that shares its packages. The caller removes the folder.
+ */
 export function copyRepository(files: readonly string[]): string {
   const copy = mkdtempSync(join(tmpdir(), 'relevo-clone-'));
   for (const file of files) cpSync(join(REPOSITORY, file), join(copy, file), { recursive: true });
@@ -34,8 +36,8 @@ export function copyRepository(files: readonly string[]): string {
 }
 
 /**
- * Returns the path of the package, and keeps it and its checksum file until a source changes. It packs a copy of the files that Docker
- * gets, so it cannot disturb tests that run at the same time.
+ * Returns the path of the package, and keeps it and its checksum file until a source changes.
+ * It packs a copy of the files that Docker gets, so it cannot disturb tests that run at the same time.
  */
 export function packageFile(): string {
   const sources = ignore()

@@ -4,7 +4,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import process from 'node:process';
 
-/** `body` gets the value for `--run`. That command calls `restart` with the name of a node, and ends with the exit status that it returns. */
+/**
+ * `body` gets the value for `--run`. That command calls `restart` with the name of a node, and ends with the exit
+ * status that it returns.
+ */
 export async function withServiceManager<Result>(
   restart: (name: string) => Promise<number>,
   body: (command: string) => Promise<Result>,

@@ -1,4 +1,7 @@
-/** Requests that once ended or stalled a process. Each now ends only itself, and the same processes serve the next client. */
+/**
+ * Requests that once ended or stalled a process. Each now ends only itself, and the same processes
+ * serve the next client.
+ */
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';

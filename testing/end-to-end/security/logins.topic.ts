@@ -69,7 +69,9 @@ const OPERATOR_PATHS = [AdminService, ObserverService]
   .map(({ path }) => path)
   .filter((path) => !PUBLIC_PATHS.includes(path));
 
-/** The code of the error with which the first node ends a call, or `done`. On the wire, a unary call is a stream too. */
+/**
+ * The code of the error with which the first node ends a call, or `done`. On the wire, a unary call is a stream too.
+ */
 function codeAtNode(path: string, token: string | undefined): Promise<string> {
   const { address = '' } = shared.cluster.nodes[0] ?? {};
   // A node checks the rights before it forwards the call.

@@ -83,7 +83,10 @@ function load(relevo: Relevo): { end(): Promise<void> } {
   };
 }
 
-/** Connects with each certificate of a node and of a proxy, to each port that takes it. Returns the accepted connections. */
+/**
+ * Connects with each certificate of a node and of a proxy, to each port that takes it.
+ * Returns the accepted connections.
+ */
 async function connectAsThief(cluster: Cluster, stolen: string): Promise<ClientHttp2Session[]> {
   const { port, peerPort } = cluster.node('ada');
   const ways = [

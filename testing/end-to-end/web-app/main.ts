@@ -1,4 +1,7 @@
-/** `npm run proof -- web-app`: three copies of examples/web-app serve visitors, while leaders and proxies die, and the copies restart in turn. */
+/**
+ * `npm run proof -- web-app`: three copies of examples/web-app serve visitors, while leaders and proxies die,
+ * and the copies restart in turn.
+ */
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -18,7 +21,10 @@ const THINK_MS = 500;
 const FAULT_GAP_MS = 8_000;
 /** As in the example. */
 const [WINDOW_MS, SEARCHES_PER_WINDOW] = [10_000, 5];
-/** Each session, the rate limit and each candidate for the lock have a key and a lease. The report and the views have only a key. */
+/**
+ * Each session, the rate limit and each candidate for the lock have a key and a lease.
+ * The report and the views have only a key.
+ */
 const LEASES_MAX = VISITORS + 1 + 3;
 
 const { seconds } = program

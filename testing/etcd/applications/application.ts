@@ -14,7 +14,10 @@ export interface Application {
   finish?(rounds: number): Promise<void>;
 }
 
-/** Starts a process that is killed when this one ends. Its errors go to the file `log`, and so does its output unless `isPiped`. */
+/**
+ * Starts a process that is killed when this one ends. Its errors go to the file `log`, and so does its
+ * output unless `isPiped`.
+ */
 export function startProcess(
   command: string,
   options: readonly string[],

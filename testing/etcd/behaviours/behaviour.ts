@@ -1,7 +1,7 @@
 /**
- * A *behaviour* uses a server through etcd's API, and returns what it saw. It has no expectations of its own: the results
- * of the newest etcd are in `recorded/`, and Relevo must give the same. Add a new one to a file in `areas/`, and return
- * only what is the same in each run.
+ * A *behaviour* uses a server through etcd's API, and returns what it saw.
+ * It has no expectations of its own: the results of the newest etcd are in `recorded/`, and Relevo must give the same.
+ * Add a new one to a file in `areas/`, and return only what is the same in each run.
  */
 import type { Json } from '../program.js';
 import type { Subject } from './subject.js';

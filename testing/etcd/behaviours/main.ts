@@ -1,4 +1,7 @@
-/** `npm run proof -- etcd-behaviours`: compares a proxy with the etcd behind it. Exit status 1: a result differs; 77: no etcd. */
+/**
+ * `npm run proof -- etcd-behaviours`: compares a proxy with the etcd behind it. Exit status 1:
+ * a result differs; 77: no etcd.
+ */
 import process from 'node:process';
 import { isDeepStrictEqual } from 'node:util';
 import { Command } from 'commander';

@@ -1,6 +1,7 @@
 /**
- * The client that behaviours use. Messages are JSON with the field names of etcd's .proto files, and without default values. Keys and
- * values have one character for each byte (other bytes, such as the name of a lock, are base64 in requests), revisions count from 1 at the start of the behaviour, and responses lack the ids and the
+ * The client that behaviours use. Messages are JSON with the field names of etcd's .proto files, and without
+ * default values. Keys and values have one character for each byte (other bytes, such as the name of a lock,
+ * are base64 in requests), revisions count from 1 at the start of the behaviour, and responses lack the ids and the
  * term of their header.
  */
 import { once } from 'node:events';
@@ -72,7 +73,10 @@ export class Subject {
     return stream;
   }
 
-  /** An HTTP/1.1 request; with a body, a POST. A body in JSON is parsed, and loses its `header`s. Revisions are the real ones. */
+  /**
+   * An HTTP/1.1 request; with a body, a POST. A body in JSON is parsed, and loses its `header`s.
+   * Revisions are the real ones.
+   */
   async http(path: string, body?: string, init: RequestInit = {}): Promise<Fields> {
     const post = body === undefined ? {} : { method: 'POST', body };
     const response = await fetch(`http://${this.address}${path}`, { ...post, ...init });

@@ -1,4 +1,6 @@
-/** etcd's Go client with many calls and with large responses, on both back ends. Its programs fail if any call fails. */
+/**
+ * etcd's Go client with many calls and with large responses, on both back ends. Its programs fail if any call fails.
+ */
 import { execa } from 'execa';
 import { GO_CROWD, GO_LARGE, NEWEST_ETCD } from '../../bench/etcd/go-programs.js';
 import { withProxyOverEtcd, withRelevo } from '../behaviours/servers.js';

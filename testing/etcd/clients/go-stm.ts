@@ -24,7 +24,10 @@ const SERVERS = [
   },
 ];
 
-/** Prints the rate at each server. `hasFailover` kills the leader behind each proxy halfway. Rejects if the program fails. */
+/**
+ * Prints the rate at each server. `hasFailover` kills the leader behind each proxy halfway.
+ * Rejects if the program fails.
+ */
 export async function runGoStm(hasFailover: boolean): Promise<void> {
   for (const { name, withServer, setup, hidesFailover } of SERVERS) {
     const killsLeader = hasFailover && hidesFailover;

@@ -33,8 +33,9 @@ export class ApiServer {
   }
 
   /**
-   * `number`: 1, or 2 for a server without a cache, which reads everything from its store. Its keys, certificate and log
-   * are in `directory`. `stores`: the proxies, as `host:port`. By default it compacts often, so that this happens during a test.
+   * `number`: 1, or 2 for a server without a cache, which reads everything from its store.
+   * Its keys, certificate and log are in `directory`. `stores`: the proxies, as `host:port`.
+   * By default it compacts often, so that this happens during a test.
    */
   static async start(
     program: string,

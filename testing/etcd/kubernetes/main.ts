@@ -1,6 +1,7 @@
 /**
- * `npm run proof -- kubernetes`: two API servers of Kubernetes store their objects in one cluster, while its leader is killed again
- * and again. Ends with exit status 1 if a client of Kubernetes noticed, and with 77 if this machine can't build the programs.
+ * `npm run proof -- kubernetes`: two API servers of Kubernetes store their objects in one cluster,
+ * while its leader is killed again and again. Ends with exit status 1 if a client of Kubernetes noticed,
+ * and with 77 if this machine can't build the programs.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';

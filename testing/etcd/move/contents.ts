@@ -76,7 +76,10 @@ export class Contents {
     await this.#call('Auth/UserAdd', { name: 'no-password', options: { no_password: true } });
   }
 
-  /** Adds a history: it replaces about a fiftieth of the data, deletes some, and writes them again. `round`: from 1 to 9. */
+  /**
+   * Adds a history: it replaces about a fiftieth of the data, deletes some, and writes them again.
+   * `round`: from 1 to 9.
+   */
   async change(mib: number, round: number): Promise<void> {
     const keys = Math.max(2 * PUTS_AT_ONCE, (mib * MIB) / 4_096 / 50);
     await this.#put(round * keys, (round + 1) * keys);

@@ -36,7 +36,8 @@ export class Kubernetes {
   /** The server has no cache for these objects, so each request and the watch go to the store. */
   static async start(program: string, directory: string, store: string): Promise<Kubernetes> {
     const relay = await Relay.open(store);
-    // Its own compaction would be overdue after a move, and might come before its idle watch has continued. The proof compacts instead.
+    // Its own compaction would be overdue after a move, and might come before its idle watch has continued.
+    // The proof compacts instead.
     const server = await ApiServer.start(program, 2, directory, [relay.address], '0');
     return new Kubernetes(server, relay);
   }
@@ -49,7 +50,10 @@ export class Kubernetes {
     this.#relay = await Relay.open(store, this.#port);
   }
 
-  /** Lists the objects, replaces each at the version that it had, and adds some. Throws unless the watch shows exactly that. */
+  /**
+   * Lists the objects, replaces each at the version that it had, and adds some.
+   * Throws unless the watch shows exactly that.
+   */
   async step(name: string): Promise<string> {
     await this.#server.waitUntilReady(READY_MS_MAX);
     const list = await this.#call<KubernetesObject & { items: KubernetesObject[] }>('GET', '');

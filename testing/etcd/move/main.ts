@@ -1,6 +1,7 @@
 /**
- * `npm run proof -- etcd-move`: moves a store from etcd to Relevo and on to a new etcd, by snapshots. Then it moves
- * another one under running programs. Ends with exit status 1 if a client can see a difference, and with 77 without etcd.
+ * `npm run proof -- etcd-move`: moves a store from etcd to Relevo and on to a new etcd, by snapshots.
+ * Then it moves another one under running programs. Ends with exit status 1 if a client can see a difference,
+ * and with 77 without etcd.
  */
 import { deepStrictEqual } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';

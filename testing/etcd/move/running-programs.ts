@@ -1,6 +1,6 @@
 /**
- * Follows "Keep your programs running" in docs/moving.md. Relevo's library and etcd's Go client (in etcdctl) each have a
- * login, a watch and a lock, and the library writes all the time. Neither is restarted while the data moves to etcd.
+ * Follows "Keep your programs running" in docs/moving.md. Relevo's library and etcd's Go client (in etcdctl) each have
+ * a login, a watch and a lock, and the library writes all the time. Neither is restarted while the data moves to etcd.
  */
 import { deepStrictEqual, equal } from 'node:assert/strict';
 import { spawn } from 'node:child_process';

@@ -1,6 +1,7 @@
 /**
- * `npm run proof -- patroni`: PostgreSQL with Patroni, whose leader lock is in Relevo, set up as docs/etcd.md says. Hosts of
- * both die. Ends with exit status 1 if something does not hold, and with 77 if this machine lacks the programs.
+ * `npm run proof -- patroni`: PostgreSQL with Patroni, whose leader lock is in Relevo, set up as docs/etcd.md says.
+ * Hosts of both die. Ends with exit status 1 if something does not hold, and with 77 if this
+ * machine lacks the programs.
  */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,7 @@
-/** The commands in docs/etcd.md, and the configuration in examples/patroni.yml. The test runs them with its own addresses and folders. */
+/**
+ * The commands in docs/etcd.md, and the configuration in examples/patroni.yml. The test runs them with its own
+ * addresses and folders.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path/posix';
 import { REPOSITORY } from '../../fault-injection/repository.js';

@@ -1,4 +1,6 @@
-/** Memory that PostgreSQL shares between its processes. It stays when they are killed, but not when a host loses power. */
+/**
+ * Memory that PostgreSQL shares between its processes. It stays when they are killed, but not when a host loses power.
+ */
 import { spawnSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 

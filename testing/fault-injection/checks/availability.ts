@@ -22,7 +22,9 @@ export function everyClientWrote({ row, calls }: Pick<Evidence, 'row' | 'calls'>
 
 type Run = Pick<Evidence, 'row' | 'events'>;
 
-/** A client of etcd's API can't repeat a write safely, so it may lose the calls that went to a killed or vanished proxy. */
+/**
+ * A client of etcd's API can't repeat a write safely, so it may lose the calls that went to a killed or vanished proxy.
+ */
 export function isExcused(call: RecordedCall, { row, events }: Run): boolean {
   const { code, endpoint = '', returnedAt } = call;
   const proxies = planHosts({ nodes: 0, proxies: row.proxies.length, clients: 0 });
@@ -43,7 +45,10 @@ export function failedCalls(evidence: Run & Pick<Evidence, 'calls'>): string[] {
     );
 }
 
-/** No call fails during the `firstFaults`. Later ones may fail, because a random fault can hit a majority or the client's network. */
+/**
+ * No call fails during the `firstFaults`. Later ones may fail, because a random fault can hit a majority or
+ * the client's network.
+ */
 export function failedFirstCalls(evidence: Run & Pick<Evidence, 'calls'>): string[] {
   const { row, events, calls } = evidence;
   const endMs = events[row.firstFaults.length - 1]?.toMs ?? Infinity;
@@ -51,8 +56,8 @@ export function failedFirstCalls(evidence: Run & Pick<Evidence, 'calls'>): strin
 }
 
 /**
- * No call fails, except for writes at the quota, and an occasional `overloaded`. These are the right answers only for a while:
- * each client must have an acknowledged write at least once in `FULL_MS_MAX`.
+ * No call fails, except for writes at the quota, and an occasional `overloaded`. These are the right answers only for a
+ * while: each client must have an acknowledged write at least once in `FULL_MS_MAX`.
  */
 export function unservedCalls(evidence: Run & Pick<Evidence, 'calls'>): string[] {
   const { row, calls } = evidence;

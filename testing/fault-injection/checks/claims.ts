@@ -24,8 +24,8 @@ export interface HistoryVerdict {
 }
 
 /**
- * `history`: ordered by revision. `failed`: the writes without an answer; each explains one change with its key and value.
- * No two puts may have the same value.
+ * `history`: ordered by revision. `failed`: the writes without an answer; each explains one change with its key
+ * and value. No two puts may have the same value.
  */
 export function verifyClaims(
   history: readonly KeyChange[],

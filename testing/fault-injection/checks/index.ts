@@ -50,7 +50,9 @@ export const CHECKS = {
   'short-pauses': longPauses,
   'steady-leader': leaderChanges,
   'followers-read': followersRead,
-  /** The load reaches two thirds of its rate before each fault. The schedule measures that, and reports it as a problem. */
+  /**
+   * The load reaches two thirds of its rate before each fault. The schedule measures that, and reports it as a problem.
+   */
   rate: () => [],
 } satisfies Record<string, Check>;
 

@@ -8,7 +8,9 @@ export interface Merged {
   readonly requestIds: ReadonlyMap<HistoryCall, string>;
 }
 
-/** If a call begins at the moment when another ends, they count as overlapping. That allows more orders, never fewer. */
+/**
+ * If a call begins at the moment when another ends, they count as overlapping. That allows more orders, never fewer.
+ */
 export function mergeCalls(recorded: readonly RecordedCall[]): Merged {
   const history = new History();
   const requestIds = new Map<HistoryCall, string>();

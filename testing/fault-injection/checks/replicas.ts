@@ -37,9 +37,9 @@ export function otherKeys(evidence: Pick<Evidence, 'calls' | 'replicas'>): strin
 }
 
 /**
- * The snapshots of all nodes are equal byte for byte. From there, the checksums lead back through the committed log, with
- * which every call is compared (`verdict.ts`). This includes the checks `linearizable`, `exactly-once` and `revisions`.
- * It needs 'disk', and a short QUIET_SNAPSHOT.
+ * The snapshots of all nodes are equal byte for byte. From there, the checksums lead back through the committed log,
+ * with which every call is compared (`verdict.ts`). This includes the checks `linearizable`, `exactly-once`
+ * and `revisions`. It needs 'disk', and a short QUIET_SNAPSHOT.
  */
 export async function compareWithCommittedLog(evidence: Evidence): Promise<readonly string[]> {
   const { cluster, hardware } = evidence.system;

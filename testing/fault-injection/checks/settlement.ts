@@ -1,6 +1,6 @@
 /**
- * Uses the log to decide what the callers could not know: which writes with unknown outcome were committed, and whether a
- * write that was reported as not done is there.
+ * Uses the log to decide what the callers could not know: which writes with unknown outcome were committed,
+ * and whether a write that was reported as not done is there.
  */
 import { decodeCommand } from '#core/kv/index.js';
 import type { Entry } from '#core/raft/index.js';

@@ -85,7 +85,10 @@ export class EtcdStore implements Store {
     }
   }
 
-  /** Uses three forms in turn: a put, a put with `prev_kv`, and a transaction like that of a lock, whose branches both write. */
+  /**
+   * Uses three forms in turn: a put, a put with `prev_kv`, and a transaction like that of a lock,
+   * whose branches both write.
+   */
   async #put(rpc: EtcdRpc, key: Buffer, value: Buffer, timeoutMs: number): Promise<StoreAnswer> {
     const form = this.#puts++ % 3;
     if (form === 0) return by((await rpc.call('Put', { key, value }, timeoutMs)).header);

@@ -1,6 +1,6 @@
 /**
- * Tracks which machines have a fault. A machine has one at a time. A majority of the nodes and one proxy have none, except in
- * a storm. Partitions are not counted, so they may affect a majority.
+ * Tracks which machines have a fault. A machine has one at a time. A majority of the nodes and one proxy have none,
+ * except in a storm. Partitions are not counted, so they may affect a majority.
  */
 import type { Machine } from '../hosts/machine.js';
 

@@ -75,8 +75,8 @@ async function warmUp({ row, load, problems }: World, kind: FaultName): Promise<
 }
 
 /**
- * The faults come from a shuffled deck, so each occurs once before any occurs twice. Those in `missing` also occur after `endMs`, and last
- * their full time.
+ * The faults come from a shuffled deck, so each occurs once before any occurs twice.
+ * Those in `missing` also occur after `endMs`, and last their full time.
  */
 async function atRandom(
   world: World,

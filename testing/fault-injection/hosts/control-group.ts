@@ -1,17 +1,25 @@
-/** A control group of Linux, version 1 or 2, which limits the memory and the processor time of its processes (cgroups(7)). */
+/**
+ * A control group of Linux, version 1 or 2, which limits the memory and the processor time of
+ * its processes (cgroups(7)).
+ */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 
 export interface Limits {
-  /** In MiB. It includes the page cache and the buffers of sockets, as far as the kernel counts them. There is no swap. */
+  /**
+   * In MiB. It includes the page cache and the buffers of sockets, as far as the kernel counts them. There is no swap.
+   */
   readonly memory: number;
   readonly cores: number;
 }
 
 const PERIOD_MICROSECONDS = 100_000;
-/** A group stands for a host with its own processor. So within its quota, it weighs this many times as much as other work. */
+/**
+ * A group stands for a host with its own processor. So within its quota, it weighs this many times
+ * as much as other work.
+ */
 const WEIGHT = 4;
 const REMOVAL_MS_MAX = 10_000;
 

@@ -1,4 +1,7 @@
-/** Packet filters, separately for each direction. Every host filters its incoming packets. Its rules are replaced atomically. */
+/**
+ * Packet filters, separately for each direction. Every host filters its incoming packets.
+ * Its rules are replaced atomically.
+ */
 import type { Host } from './hosts.js';
 import { run } from './command.js';
 

@@ -1,6 +1,6 @@
 /**
- * Keeps a hard link to every segment of the log of a node. The node removes segments after a snapshot, but the checks need
- * the whole log.
+ * Keeps a hard link to every segment of the log of a node. The node removes segments after a snapshot,
+ * but the checks need the whole log.
  */
 import { linkSync, mkdirSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';

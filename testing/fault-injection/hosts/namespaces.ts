@@ -1,6 +1,6 @@
 /**
- * Runs this program again in its own network, mount and process namespaces, as their first process. When it ends for any
- * reason, the kernel ends all its children, and removes the networks, filters and mounts.
+ * Runs this program again in its own network, mount and process namespaces, as their first process.
+ * When it ends for any reason, the kernel ends all its children, and removes the networks, filters and mounts.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,6 +1,6 @@
 /**
- * One caller makes one call at a time. Callers of several processes share keys. Every few seconds they all turn to new keys,
- * so that the history of each key stays short enough to check.
+ * One caller makes one call at a time. Callers of several processes share keys. Every few seconds they all turn to new
+ * keys, so that the history of each key stays short enough to check.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Action, Answer } from '#simulator/cluster/oracle/history.js';

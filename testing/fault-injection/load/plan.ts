@@ -2,8 +2,8 @@
 export const PLAN = 'HARNESS_CLIENT';
 
 /**
- * `relevo`: our client library. `etcd-api`: a plain gRPC client of etcd's API. `etcd-serializable`: the same, but its reads
- * may be stale, although they are recorded as linearizable. `etcd-go`: etcd's own client for Go.
+ * `relevo`: our client library. `etcd-api`: a plain gRPC client of etcd's API. `etcd-serializable`: the same,
+ * but its reads may be stale, although they are recorded as linearizable. `etcd-go`: etcd's own client for Go.
  */
 export const CLIENT_KINDS = ['relevo', 'etcd-api', 'etcd-serializable', 'etcd-go'] as const;
 export type ClientKind = (typeof CLIENT_KINDS)[number];

@@ -1,6 +1,6 @@
 /**
- * The last proxy reaches no node for the seconds of the case, but clients still reach it. Go clients that know all proxies
- * hold a lease and a watch each (testing/etcd/clients/go/harness).
+ * The last proxy reaches no node for the seconds of the case, but clients still reach it.
+ * Go clients that know all proxies hold a lease and a watch each (testing/etcd/clients/go/harness).
  */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';

@@ -1,4 +1,7 @@
-/** The disk of a node is really full for a while. The cluster must name the problem, and the node must recover by itself. */
+/**
+ * The disk of a node is really full for a while. The cluster must name the problem, and the node
+ * must recover by itself.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { until } from '#tools/cluster/index.js';
 import { nodeThatIs, procedure, type Fault, type Role, type World } from '../faults/fault.js';

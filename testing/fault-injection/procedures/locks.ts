@@ -1,7 +1,7 @@
 /**
- * Our library and etcd's Go client (testing/etcd/clients/go/harness) compete for one lock while leaders are killed. Each owner
- * writes its fencing revision to one key, guarded by its ownership. It writes once more after it has lost the lock, as a
- * process does that was paused.
+ * Our library and etcd's Go client (testing/etcd/clients/go/harness) compete for one lock while leaders are killed.
+ * Each owner writes its fencing revision to one key, guarded by its ownership. It writes once more after it has lost
+ * the lock, as a process does that was paused.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,6 +1,7 @@
 /**
- * Hours at 1,000 requests a second: the memory of each process, the files of each node, and the latency must stay flat. The load writes,
- * reads and deletes within a fixed set of keys, grants leases, and exchanges its clients, so that the data do not grow.
+ * Hours at 1,000 requests a second: the memory of each process, the files of each node, and the latency must stay flat.
+ * The load writes, reads and deletes within a fixed set of keys, grants leases, and exchanges its clients,
+ * so that the data do not grow.
  */
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';

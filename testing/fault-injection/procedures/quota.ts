@@ -1,6 +1,6 @@
 /**
- * Puts without end against a small heap: they are refused at the quota, no process ends, every node restarts, and deletes
- * make room.
+ * Puts without end against a small heap: they are refused at the quota, no process ends, every node restarts,
+ * and deletes make room.
  */
 import { RelevoError, type Relevo } from '#services/client/index.js';
 import { until } from '#tools/cluster/index.js';

@@ -92,7 +92,10 @@ function failureTable(calls: readonly RecordedCall[]): string[] {
   return ['| call | outcome | code | times |', '| --- | --- | --- | --: |', ...rows];
 }
 
-/** For each kind of fault: the longest pause of the writes, and the slowest read, in its median and its worst occurrence. */
+/**
+ * For each kind of fault: the longest pause of the writes, and the slowest read, in its median and
+ * its worst occurrence.
+ */
 function faultTable({ row, events, calls }: Evidence): string[] {
   const reads = calls.filter(({ action, outcome }) => action.kind === 'get' && outcome === 'ok');
   const spread = (times: number[]): string => {

@@ -1,4 +1,6 @@
-/** One occurrence of an activity. Its heavy calls may be refused under overload, but each step must succeed in the end. */
+/**
+ * One occurrence of an activity. Its heavy calls may be refused under overload, but each step must succeed in the end.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { World } from '../faults/fault.js';
 import { STEP_MS_MAX, type Scene } from './scene.js';

@@ -1,4 +1,6 @@
-/** What the activities on small hosts share: a store that is nearly full, its clients, and two leases that must survive. */
+/**
+ * What the activities on small hosts share: a store that is nearly full, its clients, and two leases that must survive.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -94,7 +96,10 @@ export class Scene {
     return frame(this.encode(method, request));
   }
 
-  /** Keeps one lease alive with our library, and one with etcd's API. The returned function ends that, and lists the failures. */
+  /**
+   * Keeps one lease alive with our library, and one with etcd's API. The returned function ends that,
+   * and lists the failures.
+   */
   async holdLeases(): Promise<() => Promise<string[]>> {
     const failures: string[] = [];
     const relay = await Relay.from(POLITE_ADDRESS, `127.0.0.1:${this.proxyPort}`);

@@ -1,4 +1,6 @@
-/** Frames of the session, as a decoder may return them. Most fields have a usual value, and a few have an extreme one. */
+/**
+ * Frames of the session, as a decoder may return them. Most fields have a usual value, and a few have an extreme one.
+ */
 import fc, { type Arbitrary } from 'fast-check';
 import { ALL_METHODS, type NodeMethodName } from '#core/api/methods.js';
 import { encode, type MessageType } from '#core/protobuf/index.js';
@@ -50,7 +52,9 @@ const encoded = (type: MessageType): Arbitrary<Uint8Array> =>
 
 const NODE_METHODS = ALL_METHODS.filter(({ route }) => route !== 'proxy');
 
-/** Draws from the table of methods, so a new method is fuzzed without an edit here. Half of the draws are about keys. */
+/**
+ * Draws from the table of methods, so a new method is fuzzed without an edit here. Half of the draws are about keys.
+ */
 function ofAnyMethod<Value>(
   make: (method: (typeof NODE_METHODS)[number]) => Arbitrary<Value>,
 ): Arbitrary<Value> {

@@ -13,7 +13,10 @@ const damagedLines = changed(stateLines, lineChanges).map((lines) =>
   lines.map((line) => textOf(bytesOf(line))),
 );
 
-/** A counter near 2^53 has no room for further commands. No cluster counts that far, and a restore of a backup refuses it. */
+/**
+ * A counter near 2^53 has no room for further commands. No cluster counts that far, and a restore of
+ * a backup refuses it.
+ */
 const FULL_COUNTER = /(?<!"lease"):90071992547409\d\d/;
 
 export const restore: Target<{ lines: readonly string[]; commands: readonly string[] }> = {

@@ -1,6 +1,7 @@
 /**
- * Carries out the commands that cut links and expire timers. A node drops what it sends over a cut link (services/node/process/faults), so a
- * cut takes one request to each end, and a node that starts again has forgotten its half.
+ * Carries out the commands that cut links and expire timers. A node drops what it sends over a cut link
+ * (services/node/process/faults), so a cut takes one request to each end, and a node that starts again
+ * has forgotten its half.
  */
 import type { InflictRequest } from '#proto/generated/relevo/v1/observe.js';
 import { NodeObserver } from '#runtime/rpc/admin/observer.js';
@@ -19,8 +20,8 @@ const CALLERS = 0;
 type Injection = readonly [ClusterNode, InflictRequest['fault']];
 
 /**
- * Call this function when nodes start. A restarted node has forgotten its half of each cut, so this function removes the
- * other halves.
+ * Call this function when nodes start. A restarted node has forgotten its half of each cut, so this function
+ * removes the other halves.
  */
 export async function restoreLinks(
   invocation: Invocation,

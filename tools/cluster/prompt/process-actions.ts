@@ -93,7 +93,9 @@ function requireState(targets: readonly ClusterProcess[], states: readonly Proce
 
 const isProxy = ({ settings }: ClusterProcess): boolean => settings.kind === 'proxy';
 
-/** Ends the followers first, so that none of them is elected meanwhile. The proxies are last: they report the failover. */
+/**
+ * Ends the followers first, so that none of them is elected meanwhile. The proxies are last: they report the failover.
+ */
 async function endAll(
   cluster: Cluster,
   invocation: Invocation,

@@ -25,7 +25,9 @@ const SHOWN: readonly ExerciseName[] = [
   'old-leader',
   'matching-logs',
 ];
-/** The page describes these two tables in words. READS is the third column from the right. A slow read is sent twice. */
+/**
+ * The page describes these two tables in words. READS is the third column from the right. A slow read is sent twice.
+ */
 const READS: Readonly<Record<string, RegExp>> = {
   '2 reads for ada': /^ada .* [2-9] +\d+ +127.*\nbob .* 0 +\d+ +127.*\ncy .* 0 +\d+ +127/m,
   '1 read for bob, and 1 for cy': /^bob .* [1-9] +\d+ +127.*\ncy .* [1-9] +\d+ +127/m,
@@ -64,7 +66,8 @@ describe.each(IS_FULL_SIZE ? SHOWN : SHOWN.slice(0, 2))('%s', (name) => {
     return READS[text] ?? new RegExp(text.slice(1, -1).replaceAll(' … ', '.*'), 's');
   };
 
-  // A starting file's failure shows that the processes use the student's rule. A right rule acts like Relevo's own, so CI runs none.
+  // A starting file's failure shows that the processes use the student's rule. A right rule acts like Relevo's
+  // own, so CI runs none.
   const runs: [string, string][] = [['Starting file', 'Right rule']];
   if (IS_FULL_SIZE) runs.push(['Right rule', 'Starting file']);
 

@@ -1,4 +1,7 @@
-/** Right and wrong solutions of each exercise, as bodies of arrow functions. A teacher may delete this folder: nothing else needs it. */
+/**
+ * Right and wrong solutions of each exercise, as bodies of arrow functions. A teacher may delete this folder:
+ * nothing else needs it.
+ */
 import { EXERCISES, type ExerciseName } from '#simulator/exercises/catalogue.js';
 
 interface Solutions {

@@ -1,6 +1,6 @@
 /**
- * The Data view, also called the data browser. It offers only the tabs that the source supports: changes, leases, members,
- * users and alarms need a running cluster, and replicas and files need access to Relevo's own nodes.
+ * The Data view, also called the data browser. It offers only the tabs that the source supports: changes, leases,
+ * members, users and alarms need a running cluster, and replicas and files need access to Relevo's own nodes.
  */
 import { live, tab, viewer, type Tab } from '../../state/data.js';
 import { cursor, isOverEtcd, seesCluster, source } from '../../state/store.js';

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Prepares and checks the folder that holds the data of a node, for bootstrap.sh. A node that restarts without its data has
-# lost its vote and its log, so it could vote twice in a term.
+# Prepares and checks the folder that holds the data of a node, for bootstrap.sh. A node that restarts without its data
+# has lost its vote and its log, so it could vote twice in a term.
 
 readonly DATA_ROOT=${RELEVO_DATA_ROOT:-/var/lib/relevo}
 # It says whose data this is. relevo-node.service does not start without it, for example if a volume is not mounted.

@@ -1,8 +1,9 @@
 # shellcheck shell=bash
 # Gives a stopped node the data of a backup or an archive, or empties it to join a restored one, for bootstrap.sh.
 
-# replace_data SOURCE OPTIONS...: the arguments are those of relevo restore. The new data is written beside the old data,
-# which is moved aside only after that has succeeded. The body is a subshell, because of its trap and its directory.
+# replace_data SOURCE OPTIONS...: the arguments are those of relevo restore.
+# The new data is written beside the old data, which is moved aside only after that has succeeded.
+# The body is a subshell, because of its trap and its directory.
 replace_data() (
   work=$DATA_ROOT/restoring data=$DATA_ROOT/data
   rm -rf "$work"

@@ -54,7 +54,8 @@ write_file() {
   mv -T "$target.new" "$target"
 }
 
-# copy_certificates DIR: a running service loads new files by itself. If key and certificate do not match yet, it tries again.
+# copy_certificates DIR: a running service loads new files by itself. If key and certificate do not match
+# yet, it tries again.
 copy_certificates() {
   local tls=$SETTINGS/tls file
   mkdir -p "$tls"

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Installs the software of a host for bootstrap.sh and upgrade.sh: Node.js, the link to the current release, and the systemd
-# units. Each step is safe to repeat after an interruption.
+# Installs the software of a host for bootstrap.sh and upgrade.sh: Node.js, the link to the current release,
+# and the systemd units. Each step is safe to repeat after an interruption.
 
 readonly NODE_MAJOR_MIN=20
 readonly NODE_RELEASES=https://nodejs.org/dist/latest-v24.x

@@ -103,7 +103,10 @@ export interface ClusterResponse {
   conflict?: ClusterConflict | undefined;
   /** True if the nodes are the members of an etcd cluster. */
   overEtcd?: boolean | undefined;
-  /** The nodes in a proxy's NODES that answer, but are not members, in the format of NODES. It is absent if there are none. */
+  /**
+   * The nodes in a proxy's NODES that answer, but are not members, in the format of NODES.
+   * It is absent if there are none.
+   */
   nonMembers?: string | undefined;
   /** For the certificates of the answering process, and of the nodes to which an answering proxy is connected. */
   certificateWarning?: CertificateWarning | undefined;

@@ -50,22 +50,25 @@ export enum RequestKind {
   /** REQUEST_KIND_CLOSE_SESSION - Closes `session`. There is no payload. */
   REQUEST_KIND_CLOSE_SESSION = 6,
   /**
-   * REQUEST_KIND_GRANT - Grants request `id` `credit` further messages. It has no reply of its own. `credit` 0 asks a watch for a message that
-   * tells how far it is, unless others follow anyway. A node ignores GRANT until it has sent a message for `id`.
+   * REQUEST_KIND_GRANT - Grants request `id` `credit` further messages. It has no reply of its own. `credit` 0 asks a watch for a message
+   * that tells how far it is, unless others follow anyway. A node ignores GRANT until it has sent a message for `id`.
    */
   REQUEST_KIND_GRANT = 7,
-  /** REQUEST_KIND_CANCEL - Ends a read, a watch or a login early. Request `id` gets its result or the error `cancelled`. There is no other reply. */
+  /**
+   * REQUEST_KIND_CANCEL - Ends a read, a watch or a login early. Request `id` gets its result or the error `cancelled`.
+   * There is no other reply.
+   */
   REQUEST_KIND_CANCEL = 8,
   /**
-   * REQUEST_KIND_LEADER_READ - A request that only the leader can answer, such as one that keeps a lease alive. The leader answers it, after a majority has
-   * confirmed that it leads. It does not go through the log, and can be retried without harm.
+   * REQUEST_KIND_LEADER_READ - A request that only the leader can answer, such as one that keeps a lease alive. The leader answers it,
+   * after a majority has confirmed that it leads. It does not go through the log, and can be retried without harm.
    */
   REQUEST_KIND_LEADER_READ = 9,
   /**
-   * REQUEST_KIND_WATCH - A watch. `payload` is a WatchRequest with a `create_request`. Each message is a WatchResponse without a watch id: all
-   * events up to the revision in its header were sent, unless `fragment` says that more of this revision follow. The first
-   * message has no events. The watch has no time limit. It ends when the caller cancels it, or with a result that has a
-   * `compact_revision`. A message may also have the fields of WatchDetails.
+   * REQUEST_KIND_WATCH - A watch. `payload` is a WatchRequest with a `create_request`. Each message is a WatchResponse without a watch id:
+   * all events up to the revision in its header were sent, unless `fragment` says that more of this revision follow.
+   * The first message has no events. The watch has no time limit. It ends when the caller cancels it,
+   * or with a result that has a `compact_revision`. A message may also have the fields of WatchDetails.
    */
   REQUEST_KIND_WATCH = 10,
   /**
@@ -74,8 +77,8 @@ export enum RequestKind {
    */
   REQUEST_KIND_LOGIN = 11,
   /**
-   * REQUEST_KIND_PING - Asks whether the other side is there. It answers at once: with OK, or with the code `no-leader` if the caller should try
-   * another endpoint. There is no payload, and it does not count for `Welcome.requests_max`.
+   * REQUEST_KIND_PING - Asks whether the other side is there. It answers at once: with OK, or with the code `no-leader` if the caller
+   * should try another endpoint. There is no payload, and it does not count for `Welcome.requests_max`.
    */
   REQUEST_KIND_PING = 12,
   UNRECOGNIZED = -1,
@@ -128,8 +131,8 @@ export interface Greeting {
 }
 
 /**
- * A request has two parts. `payload` is the client's bytes. All other fields are its envelope. Nothing in the payload is
- * ever read as a part of the envelope.
+ * A request has two parts. `payload` is the client's bytes. All other fields are its envelope.
+ * Nothing in the payload is ever read as a part of the envelope.
  */
 export interface Request {
   /** Chosen by the caller. It must be unique among the unanswered requests of the stream. */
@@ -147,16 +150,16 @@ export interface Request {
   /** The timeout in milliseconds, at most 600,000 (ten minutes). With 0, the default of the receiver applies. */
   timeoutMs: number;
   /**
-   * For reads: the answer must include this revision. For a watch, if not 0: the node does not ask the leader, and a watch
-   * without a start revision begins after this revision, or after the node's if that is newer. A proxy passes it on only
-   * while it is cut off from the leader.
+   * For reads: the answer must include this revision. For a watch, if not 0: the node does not ask the leader,
+   * and a watch without a start revision begins after this revision, or after the node's if that is newer.
+   * A proxy passes it on only while it is cut off from the leader.
    */
   minRevision: number;
   /** The encoded request of `method`, as a gRPC client of that method sends it. */
   payload: Uint8Array;
   /**
-   * How many messages may come before the result, until GRANT allows more. 0 means no limit, and a caller that reads them
-   * too slowly then loses its connection. Proxies pass it on, so it limits what is on the way from node to caller.
+   * How many messages may come before the result, until GRANT allows more. 0 means no limit, and a caller that reads
+   * them too slowly then loses its connection. Proxies pass it on, so it limits what is on the way from node to caller.
    */
   credit: number;
   /** The sender of the request. It is absent for an anonymous one. */
@@ -166,8 +169,8 @@ export interface Request {
   /** Continues a long range or a watch after one of its messages: the `Reply.position` of that message. */
   position?: Uint8Array | undefined;
   /**
-   * The proxy opens or uses a session of its own, in which it writes for many users. Like `Caller.address`, this is accepted
-   * only from a proxy.
+   * The proxy opens or uses a session of its own, in which it writes for many users. Like `Caller.address`,
+   * this is accepted only from a proxy.
    */
   inProxySession?: boolean | undefined;
   /**
@@ -215,13 +218,13 @@ export interface Welcome {
   /** The release of the program that answers. */
   release: string;
   /**
-   * MAX_REQUEST_BYTES of the program that answers. It ends the stream if a message has more than 4 MiB, and more than twice the
-   * sum of this and 512 KiB. The default is 1.5 MiB.
+   * MAX_REQUEST_BYTES of the program that answers. It ends the stream if a message has more than 4 MiB,
+   * and more than twice the sum of this and 512 KiB. The default is 1.5 MiB.
    */
   requestBytesMax?: number | undefined;
   /**
-   * Only this process knows the sessions that it opens, as in front of etcd. A write that is sent again to another endpoint
-   * has an unknown outcome.
+   * Only this process knows the sessions that it opens, as in front of etcd. A write that is sent again to another
+   * endpoint has an unknown outcome.
    */
   hasLocalSessions?: boolean | undefined;
 }
@@ -260,8 +263,8 @@ export interface Reply {
    */
   sameData?: boolean | undefined;
   /**
-   * The request was carried out, but pairs that it has read are missing in `payload`: they are too large for a message, or the
-   * write was a retry. Ranges at the revision of the response can read them, and at the one before.
+   * The request was carried out, but pairs that it has read are missing in `payload`: they are too large for a message,
+   * or the write was a retry. Ranges at the revision of the response can read them, and at the one before.
    */
   pairsOmitted?: boolean | undefined;
   /**
@@ -333,11 +336,17 @@ export interface NodeState {
   stateDifference?: string | undefined;
   /** Present while this node cannot connect to some of its peers, and has found out why. */
   connectionProblems?: ConnectionProblems | undefined;
-  /** How long an election may take, in milliseconds. A proxy waits three times as long for a leader before it sends its clients to another proxy. */
+  /**
+   * How long an election may take, in milliseconds. A proxy waits three times as long for a leader before it sends its
+   * clients to another proxy.
+   */
   electionTimeoutMs?: number | undefined;
   /** Members of etcd do not report this. */
   timeout?: LeaderTimeout | undefined;
-  /** The first epoch of its data (core/kv/epoch.ts), or 0 if it has none yet. It tells a wiped cluster from the earlier one with the same id. */
+  /**
+   * The first epoch of its data (core/kv/epoch.ts), or 0 if it has none yet. It tells a wiped cluster from the earlier
+   * one with the same id.
+   */
   origin?: number | undefined;
   /** This leader limits the rate of writes, so a write that waits long is no sign of a failure. */
   isThrottling?: boolean | undefined;
@@ -345,7 +354,10 @@ export interface NodeState {
   fillingLeases?: number | undefined;
   /** The part of `data_bytes` that compactions can free. */
   historyBytes?: number | undefined;
-  /** The time of the oldest readable revision, in milliseconds since 1970. Absent if it has none, or nothing is compacted. */
+  /**
+   * The time of the oldest readable revision, in milliseconds since 1970. Absent if it has none,
+   * or nothing is compacted.
+   */
   historyStartMs?: number | undefined;
   /** The number of keys. With the next field, it helps an operator to compare two clusters. */
   keys?: number | undefined;

@@ -57,7 +57,10 @@ export interface PeerGreeting {
    * the cluster id is the same, so `recorded_at` means nothing to it.
    */
   recordedStores: string[];
-  /** The first epoch of its data (core/kv/epoch.ts), or 0 if it has none yet. Nodes with different origins refuse each other. */
+  /**
+   * The first epoch of its data (core/kv/epoch.ts), or 0 if it has none yet.
+   * Nodes with different origins refuse each other.
+   */
   origin: number;
 }
 
@@ -191,7 +194,10 @@ export interface ReadIndexRequest {
 
 export interface ReadIndexReply {
   id: number;
-  /** The reads may be answered when this index is applied. It is absent if the sender can't confirm that it is the leader. */
+  /**
+   * The reads may be answered when this index is applied. It is absent if the sender can't confirm
+   * that it is the leader.
+   */
   index?: number | undefined;
 }
 

@@ -85,7 +85,9 @@ export type Echo = Awaited<ReturnType<typeof serveEcho | typeof serveEchoWithGrp
 const LIMITS = { ...FLOOD_LIMITS, connectionsMax: 500 };
 const CODEC = [refusing(UNWRITABLE), refusing(UNREADABLE)] as const;
 
-/** `/hold` does not answer. For its calls, the result emits `call` with a function that answers, and later `cancelled`. */
+/**
+ * `/hold` does not answer. For its calls, the result emits `call` with a function that answers, and later `cancelled`.
+ */
 function addMethods(add: (path: string, type: string, handle: Unary) => void): EventEmitter {
   for (const [path, handle] of Object.entries(UNARY)) add(path, 'unary', handle);
   for (const [path, type, handle] of STREAMING) add(path, type, handle as Unary);

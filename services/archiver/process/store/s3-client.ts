@@ -6,7 +6,9 @@ const DEFAULT_REGION = 'us-east-1';
 const CONNECT_TIMEOUT_MS = 5_000;
 const IDLE_TIMEOUT_MS = 30_000;
 
-/** The SDK finds the credentials, the region and the endpoint in the environment, in `~/.aws`, or in the host's role. */
+/**
+ * The SDK finds the credentials, the region and the endpoint in the environment, in `~/.aws`, or in the host's role.
+ */
 export async function createClient(): Promise<S3> {
   // The warning is about later releases of the SDK, which our users do not choose.
   process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] = 'true';

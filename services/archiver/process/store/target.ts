@@ -17,13 +17,16 @@ export interface Upload {
 
 /** Calls can run concurrently. A call rejects only after the target's own retries, or when its signal aborts. */
 export interface Target {
-  /** Returns the files of the location and of its direct folders, in any order. It may skip folders not named `life*`. */
+  /**
+   * Returns the files of the location and of its direct folders, in any order. It may skip folders not named `life*`.
+   */
   list(): Promise<StoredFile[]>;
   /** Throws `FileMissing` if the file does not exist, or `FileUnreadable`. */
   read(name: string): AsyncIterable<Uint8Array>;
   /**
-   * Writes a file durably, and completely or not at all. It never overwrites. Returns true if the file now has this content,
-   * and false if the file has other content. After a rejection the file may exist, and it is safe to repeat the call.
+   * Writes a file durably, and completely or not at all. It never overwrites.
+   * Returns true if the file now has this content, and false if the file has other content.
+   * After a rejection the file may exist, and it is safe to repeat the call.
    */
   create(name: string, upload: Upload): Promise<boolean>;
   /** Does nothing if the file does not exist. */

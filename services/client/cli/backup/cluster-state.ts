@@ -48,7 +48,10 @@ export function toStoredAuth({ enabled, revision, users, roles }: AuthStatus): A
   });
 }
 
-/** Streams all keys at `atRevision`, where 0 means the newest, as in etcd. The user's timeout applies to the wait for each part. */
+/**
+ * Streams all keys at `atRevision`, where 0 means the newest, as in etcd. The user's timeout applies to
+ * the wait for each part.
+ */
 export async function copyKeys(
   invocation: Invocation,
   atRevision: number,

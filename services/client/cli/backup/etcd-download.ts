@@ -18,7 +18,10 @@ import type { Invocation } from '../invocation.js';
 import { Progress } from '../output/progress.js';
 import type { BackupOutput } from './backup-writer.js';
 
-/** Commits the output if the snapshot's checksum is correct. Returns the size and the SHA-256 of the file, in hexadecimal. */
+/**
+ * Commits the output if the snapshot's checksum is correct. Returns the size and the SHA-256 of the
+ * file, in hexadecimal.
+ */
 export async function saveEtcdSnapshot(
   invocation: Invocation,
   output: BackupOutput,

@@ -1,4 +1,6 @@
-/** A backup is read in several passes. So a pipe or a compressed file is first copied to a temporary file, in TMPDIR. */
+/**
+ * A backup is read in several passes. So a pipe or a compressed file is first copied to a temporary file, in TMPDIR.
+ */
 import { createReadStream, createWriteStream, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -30,8 +32,9 @@ export const readHead = (path: string): Promise<Buffer> =>
   buffer(createReadStream(path, { end: HEAD_BYTES }));
 
 /**
- * Calls `use` with the path of a regular file that has the uncompressed bytes of `source`, which is a path or `-` for
- * standard input. Throws a UsageError if the source can't be read or is packed, and `WriteFailed` if there is no room for the copy.
+ * Calls `use` with the path of a regular file that has the uncompressed bytes of `source`,
+ * which is a path or `-` for standard input. Throws a UsageError if the source can't be read or is packed,
+ * and `WriteFailed` if there is no room for the copy.
  */
 export async function withPlainFile<Result>(
   { cli, signal }: Invocation,

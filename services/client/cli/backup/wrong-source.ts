@@ -30,7 +30,10 @@ export async function refuseWrongSource({ cli, print }: Invocation, path: string
   print.note(advice);
 }
 
-/** Returns the data directory that the path is, is a part of, or contains. A snapshot, backup or archive is no such part. */
+/**
+ * Returns the data directory that the path is, is a part of, or contains. A snapshot, backup or
+ * archive is no such part.
+ */
 function findDataDirectory(path: string): string | undefined {
   const isNode = (directory: string): boolean => existsSync(join(directory, IDENTITY));
   const owner = [join(path, '..'), join(path, '../..')].find(isNode);

@@ -42,7 +42,9 @@ export function isPartitioned(view: ClusterView): boolean {
   return !nodes.some((node) => node.connected && countReachable(node) > health.voters / 2);
 }
 
-/** Returns true if some node has stopped responding, and no misconfiguration explains it. That node may be restarting. */
+/**
+ * Returns true if some node has stopped responding, and no misconfiguration explains it. That node may be restarting.
+ */
 export function mayNodeBeRestarting({ nodes, connectionProblems }: ClusterView): boolean {
   const misconfigurations = (connectionProblems?.problems ?? []).filter(
     (each) => each.isMisconfigured,
@@ -57,6 +59,9 @@ export function mayNodeBeRestarting({ nodes, connectionProblems }: ClusterView):
 const UNKNOWN_NODE_ID = 0;
 const idOf = ({ state }: NodeView): number => state?.nodeId ?? UNKNOWN_NODE_ID;
 
-/** Returns the connection problems that a node reports. The report of a disconnected node is out of date, and is ignored. */
+/**
+ * Returns the connection problems that a node reports. The report of a disconnected node is out of
+ * date, and is ignored.
+ */
 const reportedProblems = ({ connected, state }: NodeView) =>
   connected ? (state?.connectionProblems?.problems ?? []) : [];

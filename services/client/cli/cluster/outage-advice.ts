@@ -1,4 +1,6 @@
-/** What `relevo cluster` and `relevo doctor` advise if the nodes belong to several clusters, or wait for other nodes. */
+/**
+ * What `relevo cluster` and `relevo doctor` advise if the nodes belong to several clusters, or wait for other nodes.
+ */
 import { formatTime } from '#core/kv/index.js';
 import type { NodeState } from '#core/envelope/frames.js';
 import { hasLeader, nameCluster, type SeenCluster } from '#core/identity/seen-clusters.js';

@@ -1,4 +1,6 @@
-/** Finds the nodes and proxies that the words of a command mean, such as `bob`, `the leader`, `followers` or `proxy`. */
+/**
+ * Finds the nodes and proxies that the words of a command mean, such as `bob`, `the leader`, `followers` or `proxy`.
+ */
 import type { ClusterResponse } from '#proto/generated/relevo/v1/admin.js';
 import { PreconditionFailed } from '../exit-code.js';
 import { findLeader } from './status-client.js';

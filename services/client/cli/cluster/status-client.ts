@@ -27,7 +27,10 @@ import { matchesCluster } from '#core/identity/cluster-id.js';
 import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import { printable } from '#core/text/safe-text.js';
 
-/** The endpoint belongs to a different cluster than expected, or does not serve our clients. No other request was sent to that endpoint. */
+/**
+ * The endpoint belongs to a different cluster than expected, or does not serve our clients.
+ * No other request was sent to that endpoint.
+ */
 export class WrongCluster extends Error {
   override readonly name = 'WrongCluster';
 }

@@ -1,6 +1,6 @@
 /**
- * `relevo cas` (compare and swap) writes a key only if a condition holds. Otherwise it shows the value that the key had at
- * that moment.
+ * `relevo cas` (compare and swap) writes a key only if a condition holds. Otherwise it shows the value that the
+ * key had at that moment.
  */
 import type { Compare, Data, Pair, Written } from '../../index.js';
 import { formatBytes } from '../output/bytes.js';

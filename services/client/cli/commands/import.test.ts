@@ -1,4 +1,7 @@
-/** A team's settings go in with `import`, and come out with `export`, `ls` and `watch`. undo.test.ts has the plans of an import. */
+/**
+ * A team's settings go in with `import`, and come out with `export`, `ls` and `watch`.
+ * undo.test.ts has the plans of an import.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';

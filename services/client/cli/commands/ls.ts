@@ -72,7 +72,10 @@ async function reportCount(
   else print.line(`${count}${print.colors.dim(await formatSource(invocation, { servedBy }))}`);
 }
 
-/** Prints each page when it arrives, so a list may have any size. Only `json` is one document, and is written at the end. */
+/**
+ * Prints each page when it arrives, so a list may have any size. Only `json` is one document,
+ * and is written at the end.
+ */
 async function reportPairs(
   invocation: Invocation,
   prefix: Uint8Array,

@@ -3,7 +3,10 @@ import type { ArchiveStatus } from '#proto/generated/relevo/v1/admin.js';
 import { describePosition } from '#services/archiver/archive.js';
 import { badFinding, okFinding, skippedFinding, warnFinding, type Finding } from './finding.js';
 
-/** An archive is out of date after this time, which exceeds any RELEVO_ARCHIVE_INTERVAL. The alert RelevoArchiveOld has the same limit. */
+/**
+ * An archive is out of date after this time, which exceeds any RELEVO_ARCHIVE_INTERVAL.
+ * The alert RelevoArchiveOld has the same limit.
+ */
 const AGE_MS_MAX = 15 * 60_000;
 const REMEDY = 'check that `relevo archive run` is running, and read its log';
 const GAP_REMEDY =

@@ -105,7 +105,10 @@ export function combineNodeViews(
   return { ...first, ...evaluateHealth(reports), conflict, nonMembers };
 }
 
-/** Returns the nodes that answer, but are not members. Only nodes that serve know the members: an empty one may list itself. */
+/**
+ * Returns the nodes that answer, but are not members. Only nodes that serve know the members:
+ * an empty one may list itself.
+ */
 function findNonMembers(nodes: readonly NodeAddress[], answers: readonly Answer[]): NodeAddress[] {
   const members = answers.flatMap(({ view }) => (view?.health.serves ? view.nodes : []));
   if (members.length === 0) return [];

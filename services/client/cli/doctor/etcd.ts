@@ -1,4 +1,6 @@
-/** The check of `relevo doctor` for a proxy in front of etcd. It asks each member for its status, as the proxy would. */
+/**
+ * The check of `relevo doctor` for a proxy in front of etcd. It asks each member for its status, as the proxy would.
+ */
 import type { Client, ServiceError } from '@grpc/grpc-js';
 import { ERRORS } from '#core/api/errors.js';
 import { METHODS, type Method, type NewRequest, type ResponseOf } from '#core/api/methods.js';

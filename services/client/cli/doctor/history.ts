@@ -4,7 +4,9 @@ import { okFinding, warnFinding, type Finding } from './finding.js';
 
 /** A full history should still cover this many minutes, because people often notice a mistake only on the next day. */
 const FULL_HISTORY_MINUTES_MIN = 24 * 60;
-/** A history counts as full at half of a limit: of the default HISTORY_BYTES, or of half the room that the data leaves. */
+/**
+ * A history counts as full at half of a limit: of the default HISTORY_BYTES, or of half the room that the data leaves.
+ */
 const FULL_BYTES = 128 * 1024 * 1024;
 const FULL_SHARE_OF_ROOM = 1 / 4;
 const REMEDY =

@@ -98,7 +98,9 @@ export function explainReadError(directory: string, error: unknown): unknown {
   return new UsageError(`${directory}: ${error.message}`);
 }
 
-/** Reads and verifies the whole directory, and keeps only the newest entries. Throws a UsageError if it cannot be read. */
+/**
+ * Reads and verifies the whole directory, and keeps only the newest entries. Throws a UsageError if it cannot be read.
+ */
 export function inspectDirectory(
   directory: string,
   entriesMax: number,
@@ -114,7 +116,10 @@ export function inspectDirectory(
   }
 }
 
-/** Yields the entries of the log, with one file in memory at a time. It skips a file that has changed since the inspection. */
+/**
+ * Yields the entries of the log, with one file in memory at a time. It skips a file that has changed
+ * since the inspection.
+ */
 export function* readLog(directory: string, inspection: Inspection): Iterable<InspectedEntry> {
   for (const segment of inspection.segments) {
     yield* readOrRefuse(directory, readEntries(inspection, segment)) ?? [];

@@ -25,7 +25,10 @@ export function decodeBase64(text: unknown, location: string): Buffer {
   return bytes;
 }
 
-/** Checks a prefix that is added to names, or cut from them. `app` would turn `port` into `appport`, and also cover `apple/`. */
+/**
+ * Checks a prefix that is added to names, or cut from them. `app` would turn `port` into `appport`,
+ * and also cover `apple/`.
+ */
 export function requireSeparator(prefix: Uint8Array): void {
   if (!/[\p{L}\p{N}]$/u.test(Buffer.from(prefix).toString())) return;
   throw new UsageError(`end the prefix with a separator, as in ${formatBytes(prefix)}/`);

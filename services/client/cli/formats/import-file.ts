@@ -20,7 +20,10 @@ import { EXPORT_HEADER, parseEtcdJson, parseKeyText } from './key-text.js';
 export const IMPORT_FORMATS = ['env', 'json', 'yaml', 'consul', 'etcdctl', 'text'] as const;
 type Format = (typeof IMPORT_FORMATS)[number];
 
-/** How the JSON of `etcdctl get` begins, also with its fields in another order. Settings may have a "header" or a "count" too. */
+/**
+ * How the JSON of `etcdctl get` begins, also with its fields in another order.
+ * Settings may have a "header" or a "count" too.
+ */
 const ETCDCTL_START =
   /^\{("count":\d+(\}|,"(header|kvs)")|"kvs":\[|"header":\{(\}|"(cluster_id|member_id|revision)"))/;
 

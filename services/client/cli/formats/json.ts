@@ -1,4 +1,6 @@
-/** Checks JSON, reads the output of `consul kv export`, and writes keys as JSON. `nested.ts` reads settings from JSON. */
+/**
+ * Checks JSON, reads the output of `consul kv export`, and writes keys as JSON. `nested.ts` reads settings from JSON.
+ */
 import stripJsonComments from 'strip-json-comments';
 import { escapeControl } from '#core/text/safe-text.js';
 import type { Entry } from '../undo/plan.js';
@@ -19,7 +21,10 @@ export function parseJson(text: string, name: string): unknown {
   }
 }
 
-/** Returns the sorted entries of `[{ key, flags, value }]`, whose values are base64. The store has no place for the flags. */
+/**
+ * Returns the sorted entries of `[{ key, flags, value }]`, whose values are base64.
+ * The store has no place for the flags.
+ */
 export function parseConsul(text: string, name: string): Entry[] {
   const pairs = parseJson(text, name);
   if (!Array.isArray(pairs)) throw invalid(name, 'an export of Consul must be a list');

@@ -1,6 +1,7 @@
 /**
- * Turns YAML into keys, and also JSON, which is a subset of it. Nested names are joined with `/`, and a list is one JSON value. This
- * reads the syntax tree, because JavaScript's values would lose the text of `1.10`, and the lines for errors.
+ * Turns YAML into keys, and also JSON, which is a subset of it. Nested names are joined with `/`,
+ * and a list is one JSON value. This reads the syntax tree, because JavaScript's values would lose the text of `1.10`,
+ * and the lines for errors.
  */
 import {
   isAlias,

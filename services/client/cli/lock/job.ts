@@ -13,7 +13,10 @@ import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { UsageError } from '../exit-code.js';
 import { hasVariable, listProcesses, type ProcessRow } from './process-table.js';
 
-/** The fatal signals that Node can catch safely. SIGINT arrives through `JobOptions.interrupted`, and SIGHUP through `handleHangup`. */
+/**
+ * The fatal signals that Node can catch safely. SIGINT arrives through `JobOptions.interrupted`,
+ * and SIGHUP through `handleHangup`.
+ */
 const FATAL_SIGNALS = 'QUIT TERM USR1 USR2 ALRM VTALRM PROF XCPU IO PWR STKFLT SYS TRAP ABRT';
 /** These signals are caught: a suspended process would lose the lock, and its job would later run without the lock. */
 const SUSPENDING_SIGNALS = 'TSTP TTIN TTOU';

@@ -110,7 +110,9 @@ export class Prompt {
     return readline;
   }
 
-  /** Ctrl+C ends the running command. If no command runs, it clears the typed text. Without text, it ends the prompt. */
+  /**
+   * Ctrl+C ends the running command. If no command runs, it clears the typed text. Without text, it ends the prompt.
+   */
   #onInterrupt(readline: Interface): void {
     if (this.#commandAbort !== null) {
       this.#options.output.write('^C\n');

@@ -4,8 +4,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 
 /**
- * Runs `work` with a clock that advances 1 ms in each turn of the event loop. So the same steps happen before a timeout,
- * however slow the host is.
+ * Runs `work` with a clock that advances 1 ms in each turn of the event loop. So the same steps happen before a
+ * timeout, however slow the host is.
  */
 export async function withSteppedClock<Result>(work: () => Promise<Result>): Promise<Result> {
   let nowMs = performance.now();

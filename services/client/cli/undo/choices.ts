@@ -52,7 +52,10 @@ export async function offerChoices(invocation: Invocation, given: Scope): Promis
   return choices;
 }
 
-/** Returns the command of a choice. If the mistake gave a key a lease that it still has, `advice` has the step before it. */
+/**
+ * Returns the command of a choice. If the mistake gave a key a lease that it still has,
+ * `advice` has the step before it.
+ */
 async function toOffer(invocation: Invocation, { text, scope, mistake, revisions }: Choice) {
   const client = await invocation.client();
   const reads = revisions

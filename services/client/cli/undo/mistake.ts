@@ -98,9 +98,9 @@ async function* refuseEmpty(
 }
 
 /**
- * Returns the sorted keys that were deleted after the moment, each with the value of its last deletion. An archive lacks the
- * newest revisions, so the deletions in the cluster's history override those in the archive. `isPartial` means that
- * there is a gap between the archive and the history.
+ * Returns the sorted keys that were deleted after the moment, each with the value of its last deletion.
+ * An archive lacks the newest revisions, so the deletions in the cluster's history override those in the archive.
+ * `isPartial` means that there is a gap between the archive and the history.
  */
 async function readDeleted(
   invocation: Invocation,
@@ -130,7 +130,9 @@ async function readDeleted(
   return { deleted: [...deleted.values()].sort((a, b) => a.key.compare(b.key)), isPartial };
 }
 
-/** Gives `onDeleted` what each deletion after this revision has removed. Throws unless the history has that revision. */
+/**
+ * Gives `onDeleted` what each deletion after this revision has removed. Throws unless the history has that revision.
+ */
 async function replayDeletions(
   invocation: Invocation,
   scope: Scope,

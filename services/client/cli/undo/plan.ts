@@ -1,6 +1,6 @@
 /**
- * Computes the writes of `undo` and `import` by comparing sorted states. Only the differences stay in memory. A key with
- * a lease belongs to a running program, so no plan creates, changes or deletes such a key.
+ * Computes the writes of `undo` and `import` by comparing sorted states. Only the differences stay in memory.
+ * A key with a lease belongs to a running program, so no plan creates, changes or deletes such a key.
  */
 import { hasCode, type LeaseId, type Pair } from '../../index.js';
 import type { Invocation } from '../invocation.js';
@@ -64,7 +64,10 @@ export async function planState(
   return toPlan(edits);
 }
 
-/** Plans these sorted steps. A key that already has its target needs no write. With `overwrite`, any value is as expected. */
+/**
+ * Plans these sorted steps. A key that already has its target needs no write. With `overwrite`,
+ * any value is as expected.
+ */
 export async function planSteps(
   invocation: Invocation,
   steps: readonly Step[],

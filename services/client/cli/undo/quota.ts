@@ -7,9 +7,9 @@ import type { Edit, Entry } from './plan.js';
 const BYTES_PER_KEY = 200;
 
 /**
- * Returns groups of edits, to be written one after the other. Deletions come last, so that a renamed key is never missing
- * under both names. Deletions come first only if the puts need the freed space. Throws PreconditionFailed if the result
- * would not fit into the quota of this node.
+ * Returns groups of edits, to be written one after the other. Deletions come last, so that a renamed
+ * key is never missing under both names. Deletions come first only if the puts need the freed space.
+ * Throws PreconditionFailed if the result would not fit into the quota of this node.
  */
 export function orderForQuota(
   edits: readonly Edit[],

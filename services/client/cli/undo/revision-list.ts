@@ -11,7 +11,10 @@ import { replay, type ReplayEnd } from './replay.js';
 const SAMPLE_CHANGES = 3;
 /** Each window of `readNewest` has this many times the revisions of the previous window. */
 const WINDOW_GROWTH = 4;
-/** A step of `searchLateChange` grows by this share of the distance. Larger steps would miss keys that existed only briefly. */
+/**
+ * A step of `searchLateChange` grows by this share of the distance. Larger steps would miss keys that
+ * existed only briefly.
+ */
 const STEP_GROWTH = 1 / 8;
 const NO_CHANGES = { created: 0, changed: 0, deleted: 0 } as const;
 
@@ -184,8 +187,8 @@ function isLeased(change: Change): boolean {
 }
 
 /**
- * Returns a late revision that changed one of the keys, or 0. An old etcd reports no progress, so a replay must end with
- * such a revision. After the newest put of an existing key, a different count of keys reveals a deletion.
+ * Returns a late revision that changed one of the keys, or 0. An old etcd reports no progress, so a replay must end
+ * with such a revision. After the newest put of an existing key, a different count of keys reveals a deletion.
  */
 async function searchLateChange(
   invocation: Invocation,

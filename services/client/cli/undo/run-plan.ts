@@ -44,9 +44,9 @@ export function addPlanOptions(parser: Parser): Parser {
 }
 
 /**
- * Returns the cluster's id and the state of its newest node, if the status can be read. Nodes report periodically, and a
- * report from before a deletion would show too little room. So this waits a little for a report that has reached
- * `minRevision`.
+ * Returns the cluster's id and the state of its newest node, if the status can be read.
+ * Nodes report periodically, and a report from before a deletion would show too little room.
+ * So this waits a little for a report that has reached `minRevision`.
  */
 export async function readCluster(invocation: Invocation, minRevision = 0) {
   for (let polls = 1; ; polls++) {

@@ -1,7 +1,7 @@
 /**
- * Authorizes the calls that a node answers outside its replica: `HashKeys`, and the service `Observer`. The rule and the
- * audit record are those of the query `CheckRights`. But these calls also diagnose a node that serves no requests, so
- * this class reads the replica's state directly.
+ * Authorizes the calls that a node answers outside its replica: `HashKeys`, and the service `Observer`.
+ * The rule and the audit record are those of the query `CheckRights`. But these calls also diagnose a node that serves
+ * no requests, so this class reads the replica's state directly.
  */
 import type { ServerUnaryCall } from '@grpc/grpc-js';
 import { asAdmitted } from '#core/admission/admission.js';

@@ -314,7 +314,9 @@ export class GuardedFile {
 export const statOrUndefined = (path: string): Stats | undefined =>
   statSync(path, { throwIfNoEntry: false });
 
-/** On Windows, some releases of Node report different devices for a path and its descriptor (libuv, pull request 4698). */
+/**
+ * On Windows, some releases of Node report different devices for a path and its descriptor (libuv, pull request 4698).
+ */
 const isSameFile = (a?: StatsBase<unknown>, b?: StatsBase<unknown>): boolean =>
   a?.ino === b?.ino && (a?.dev === b?.dev || process.platform === 'win32');
 

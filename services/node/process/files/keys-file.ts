@@ -70,7 +70,10 @@ export class KeysFile {
     return this.#failureCount;
   }
 
-  /** Writes or marks the file if that is due. Call it after each event, which includes ticks. `now` is `performance.now()`. */
+  /**
+   * Writes or marks the file if that is due. Call it after each event, which includes ticks.
+   * `now` is `performance.now()`.
+   */
   update(now: number): void {
     this.#schedule.trackLeader(this.#source.raft.leader, now);
     if (this.#writing !== null || this.#isClosed || this.#source.store.areKeysDropped) return;

@@ -34,9 +34,9 @@ const SLOW_ATTEMPTS_MAX = 3;
 const RETRY_MS = 1_000;
 
 /**
- * Asks the other nodes, with this TLS identity. Returns the cluster for which the data directory must be initialised, or
- * null if the directory stays in the cluster `own`. `own` is null for a blank directory. Throws `StartRefused` if the
- * cluster has another name.
+ * Asks the other nodes, with this TLS identity. Returns the cluster for which the data directory must be initialised,
+ * or null if the directory stays in the cluster `own`. `own` is null for a blank directory.
+ * Throws `StartRefused` if the cluster has another name.
  */
 export async function findCluster(
   config: NodeConfig,

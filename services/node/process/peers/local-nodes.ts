@@ -20,8 +20,9 @@ export function orderCandidates(
 }
 
 /**
- * Whether the whole cluster is on this machine, and starts again: no node has kept running since `own` stopped. A leader then asks
- * for its role as on its first start. Call it before `own` takes its lock. A wrong answer only changes who leads.
+ * Whether the whole cluster is on this machine, and starts again: no node has kept running since `own` stopped.
+ * A leader then asks for its role as on its first start. Call it before `own` takes its lock.
+ * A wrong answer only changes who leads.
  */
 export async function isClusterRestart(
   own: NodeConfig,

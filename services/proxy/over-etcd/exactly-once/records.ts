@@ -3,8 +3,8 @@
  * transactions. A *record* is a key that this proxy owns. An attempt is *lost* if its outcome is unknown; it may still
  * reach etcd at any later time. A write is not applied twice, because:
  *
- * 1. Each attempt has a *guard*: the condition that its record still has a known revision. etcd never reuses a revision,
- *    so the guard never holds again after the record has changed or was deleted.
+ * 1. Each attempt has a *guard*: the condition that its record still has a known revision.
+ *    etcd never reuses a revision, so the guard never holds again after the record has changed or was deleted.
  * 2. An attempt that changes anything also puts a *tag* into the record, which identifies the write. So at most one
  *    attempt with the same guard changes anything. After a lost attempt, the next attempt puts the tag in any case.
  * 3. If the guard fails after a lost attempt, the first change of the record decides. If that change has put the tag of

@@ -6,7 +6,9 @@ import { errorRule, ERRORS, Status, type ErrorCode } from '#core/api/errors.js';
 import { failure, Outcome, type Reply } from '#core/envelope/frames.js';
 import type { Failure } from '../../api/machine.js';
 
-/** The first text that an error contains decides. The prefix `etcdserver: ` is left out, because releases differ in it. */
+/**
+ * The first text that an error contains decides. The prefix `etcdserver: ` is left out, because releases differ in it.
+ */
 const CODES_BY_TEXT: readonly (readonly [text: string, code: ErrorCode])[] = [
   ['too many requests', 'overloaded'],
   ['database space exceeded', 'no-space'],

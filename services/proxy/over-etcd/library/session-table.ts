@@ -1,6 +1,6 @@
 /**
- * The sessions of Relevo's library at a proxy in front of etcd. They deduplicate a write that a client sends again after
- * a broken connection. ../exactly-once does the same between the proxy and etcd.
+ * The sessions of Relevo's library at a proxy in front of etcd. They deduplicate a write that a client sends again
+ * after a broken connection. ../exactly-once does the same between the proxy and etcd.
  *
  * Sessions exist only in the memory of this process. Forgetting a session is always safe: its client gets
  * `session-expired`, reports the writes that it had sent before as unknown, and opens a new session for its other
@@ -108,7 +108,9 @@ export class SessionTable {
       if (now - usedAt > this.#timeoutMs) this.#remove(id);
   }
 
-  /** Calls `execute` unless an earlier attempt may have been applied. Calls `respond` once, perhaps before it returns. */
+  /**
+   * Calls `execute` unless an earlier attempt may have been applied. Calls `respond` once, perhaps before it returns.
+   */
   write(
     numbered: NumberedWrite,
     now: number,

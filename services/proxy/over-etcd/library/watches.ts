@@ -4,7 +4,9 @@ import { Outcome, type Reply } from '#core/envelope/frames.js';
 import { Position, WatchResponse } from '#proto/generated/messages.js';
 import { toFailureReply } from './error-codes.js';
 
-/** A position may come from another proxy, whose epochs mean nothing here (../history.ts). Throws a `MalformedMessage`. */
+/**
+ * A position may come from another proxy, whose epochs mean nothing here (../history.ts). Throws a `MalformedMessage`.
+ */
 export function withoutEpoch(position: Uint8Array): Uint8Array {
   const { revision, seenRevision } = decode(Position, position);
   return encode(Position, { revision, seenRevision });

@@ -9,7 +9,10 @@ const EXPIRED = failure(0, Outcome.refused, 'login-expired', INVALID_TOKEN);
 const INTERRUPTED = failure(0, Outcome.refused, 'watch-interrupted', INVALID_TOKEN);
 const RETRY = failure(0, Outcome.unknown, 'leader-changed', 'the member does not answer');
 
-/** Returns the result for a watch that has run before, or null for etcd's refusal. After `login-expired`, clients log in and resume. */
+/**
+ * Returns the result for a watch that has run before, or null for etcd's refusal. After `login-expired`,
+ * clients log in and resume.
+ */
 export function explainRefusedResume(login: LoginState): Reply | null {
   return { valid: null, invalid: EXPIRED, unknown: RETRY }[login];
 }

@@ -24,9 +24,9 @@ const CREATIONS_IN_FLIGHT_MAX = 128;
 const JOINED_BYTES_MAX = 2 * 1024 * 1024;
 const JOINED_POOL_FRACTION = 1 / 16;
 /**
- * A watcher that is behind gets 1,000 revisions in one response. Above this size, or this fraction of the pool, the stream
- * asks for fragments. It does not always ask, because etcd needs quadratic time for fragments: minutes for 100,000
- * small events.
+ * A watcher that is behind gets 1,000 revisions in one response. Above this size, or this fraction of the pool,
+ * the stream asks for fragments. It does not always ask, because etcd needs quadratic time for fragments:
+ * minutes for 100,000 small events.
  */
 const WHOLE_BYTES_MAX = 16 * 1024 * 1024;
 const WHOLE_POOL_FRACTION = 1 / 8;

@@ -1,4 +1,7 @@
-/** The state machine for all watches at one member of etcd. It divides them into groups that share streams (watch-group.ts). */
+/**
+ * The state machine for all watches at one member of etcd. It divides them into groups that
+ * share streams (watch-group.ts).
+ */
 import { failure, Outcome, type Reply, type Request } from '#core/envelope/frames.js';
 import { MemberWatch } from './member-watch.js';
 import type { WatchPorts } from './ports.js';

@@ -1,6 +1,6 @@
 /**
- * Serves watches that have one login with a few streams (docs/decisions.md#shared-watches). A *watch* is a request of the
- * router, and a *watcher* is its counterpart at etcd.
+ * Serves watches that have one login with a few streams (docs/decisions.md#shared-watches).
+ * A *watch* is a request of the router, and a *watcher* is its counterpart at etcd.
  *
  * 1. Each watch creates a *live* watcher, which starts "from now on". So etcd checks the rights of each watch.
  * 2. If the group has an equal watcher, the watch joins that watcher, and cancels its own watcher.

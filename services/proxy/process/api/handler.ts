@@ -97,9 +97,9 @@ export interface Cluster extends Headers {
   /** Works like `send`, but may leave a large response in parts, which saves a copy on its way to the client. */
   answer?(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage>;
   /**
-   * Begins one watch, from a WatchRequest with a `createRequest`. The messages and the result are WatchResponses, as
-   * envelope.proto describes them for REQUEST_KIND_WATCH. Throws a `RelevoError` if the client may not watch these keys.
-   * The caller must acknowledge each message.
+   * Begins one watch, from a WatchRequest with a `createRequest`. The messages and the result are WatchResponses,
+   * as envelope.proto describes them for REQUEST_KIND_WATCH. Throws a `RelevoError` if the client may not watch
+   * these keys. The caller must acknowledge each message.
    */
   watch(
     request: Uint8Array,

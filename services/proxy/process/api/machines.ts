@@ -1,7 +1,7 @@
 /**
- * Runs the pure state machines of proxy/api/ as handlers of the API: watch streams, keep-alive streams, locks and elections.
- * This module turns promises, timers and abort signals into events of the machines, and implements the machines' ports
- * (outputs) with the back end.
+ * Runs the pure state machines of proxy/api/ as handlers of the API: watch streams, keep-alive streams,
+ * locks and elections. This module turns promises, timers and abort signals into events of the machines,
+ * and implements the machines' ports (outputs) with the back end.
  */
 import { performance } from 'node:perf_hooks';
 import { Status } from '#core/api/errors.js';

@@ -51,8 +51,8 @@ export class OpenCall extends CallSignal implements ApiCall {
   readonly signal: CancelSignal = this;
 
   /**
-   * The three parameters after `deadline` are the values of the metadata `REQUEST_ID`, `HAS_LEADER` and `API_VERSION`. Throws a
-   * RelevoError if the request id is malformed, or if there are several request ids.
+   * The three parameters after `deadline` are the values of the metadata `REQUEST_ID`, `HAS_LEADER` and `API_VERSION`.
+   * Throws a RelevoError if the request id is malformed, or if there are several request ids.
    */
   constructor(
     caller: KnownCaller,

@@ -185,7 +185,9 @@ class RouterWatch implements OpenWatch {
   }
 }
 
-/** Whether the final attempt sent no parts before its result. Any parts received then belong to an abandoned attempt. */
+/**
+ * Whether the final attempt sent no parts before its result. Any parts received then belong to an abandoned attempt.
+ */
 export const isWholeResponse = (last: Reply): boolean => last.number === 0;
 
 function createFrame({ kind, method, payload }: EncodedRequest, call: ApiCall): Request {
@@ -193,7 +195,8 @@ function createFrame({ kind, method, payload }: EncodedRequest, call: ApiCall): 
   frame.method = method;
   frame.payload = payload;
   frame.caller = call.caller;
-  // With 0, REQUEST_TIMEOUT applies. Each check of a password takes about 0.1 s, so a long queue of logins takes minutes.
+  // With 0, REQUEST_TIMEOUT applies. Each check of a password takes about 0.1 s, so a long queue of
+  // logins takes minutes.
   const defaultMs = kind === RequestKind.login ? TIMEOUT_MS_MAX : 0;
   const remainingMs = timeLeftMs(call);
   frame.timeoutMs = remainingMs > 0 ? serverTimeoutMs(remainingMs) : defaultMs;
@@ -203,7 +206,9 @@ function createFrame({ kind, method, payload }: EncodedRequest, call: ApiCall): 
   return frame;
 }
 
-/** A client names a session to retry a write whose outcome it does not know. Most errors say nothing about that outcome. */
+/**
+ * A client names a session to retry a write whose outcome it does not know. Most errors say nothing about that outcome.
+ */
 function mayRepeatAppliedWrite(frame: Request, reply: Reply): boolean {
   const isInClientsSession = frame.session !== 0 && frame.inProxySession !== true;
   return (

@@ -2,9 +2,9 @@
  * Completes the responses that are too large for one reply of a node. `NodeCluster` uses this class for puts, deletes,
  * transactions and the keys of a lease.
  *
- * A node may leave the key-value pairs out of a response, and then sets `pairsOmitted`. etcd's clients expect the pairs. So
- * the proxy reads the pairs from the history, within its memory for large responses
- * (docs/decisions.md#large-responses).
+ * A node may leave the key-value pairs out of a response, and then sets `pairsOmitted`.
+ * etcd's clients expect the pairs. So the proxy reads the pairs from the history, within its memory for
+ * large responses (docs/decisions.md#large-responses).
  */
 import { Status } from '#core/api/errors.js';
 import { METHODS } from '#core/api/methods.js';

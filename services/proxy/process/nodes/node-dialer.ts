@@ -1,7 +1,7 @@
 /**
- * Keeps an envelope stream open to one node. `Nodes` has one dialer per node. The dialer verifies that the expected node
- * answers at the address. When the stream breaks, the dialer reconnects: first at once, and then with exponential
- * backoff.
+ * Keeps an envelope stream open to one node. `Nodes` has one dialer per node.
+ * The dialer verifies that the expected node answers at the address. When the stream breaks, the dialer reconnects:
+ * first at once, and then with exponential backoff.
  */
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import {

@@ -53,7 +53,10 @@ const REASON_PATTERNS: readonly (readonly [Reason, RegExp])[] = [
   ['compacted', /required revision has been compacted/],
 ];
 
-/** Converts an error for proxy/over-etcd/exactly-once. There, `lost` means any unknown outcome, even at a healthy member. */
+/**
+ * Converts an error for proxy/over-etcd/exactly-once. There, `lost` means any unknown outcome,
+ * even at a healthy member.
+ */
 export function toCallResult(error: unknown): CallResult {
   if (!wasRefused(error)) return { type: 'lost', error };
   const [reason = 'other'] = REASON_PATTERNS.find(([, text]) => text.test(errorText(error))) ?? [];

@@ -1,4 +1,6 @@
-/** Reads a long range from etcd at the pace of its reader, for RangeStream and the library. `RangePages` decides how. */
+/**
+ * Reads a long range from etcd at the pace of its reader, for RangeStream and the library. `RangePages` decides how.
+ */
 import { apiError } from '../api/errors.js';
 import type { ApiCall } from '../api/handler.js';
 import { CallSignal } from '../api/open-call.js';

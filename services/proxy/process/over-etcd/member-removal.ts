@@ -1,6 +1,6 @@
 /**
- * Removes a member of etcd. The router sends the call to the leader, and a leader that removes itself may stop before it
- * answers. The list of the remaining members then shows the outcome.
+ * Removes a member of etcd. The router sends the call to the leader, and a leader that removes itself may stop before
+ * it answers. The list of the remaining members then shows the outcome.
  */
 import { METHODS } from '#core/api/methods.js';
 import { decodeViews, encode, type Int64 } from '#core/protobuf/index.js';

@@ -29,7 +29,9 @@ import { openWatchCall } from './watch-calls.js';
 
 /** Each login needs a new stream. Thousands at once would block the event loop. */
 const WATCHES_PER_TURN = 64;
-/** etcd closes a quiet connection that sends frequent PINGs. The polls of the status find a lost member much earlier. */
+/**
+ * etcd closes a quiet connection that sends frequent PINGs. The polls of the status find a lost member much earlier.
+ */
 const KEEPALIVE_MS = 20_000;
 const LOGIN_CHECK_TIMEOUT_MS = 2_000;
 
@@ -162,7 +164,9 @@ export class MemberWatches {
     return explainRefusedStart(login, await Promise.all(others));
   }
 
-  /** Older releases refuse a watch with "permission denied" also if its token has expired. A read tells the difference. */
+  /**
+   * Older releases refuse a watch with "permission denied" also if its token has expired. A read tells the difference.
+   */
   #checkLogin(token: string): Promise<LoginState> {
     const check =
       this.#loginChecks.get(token) ??

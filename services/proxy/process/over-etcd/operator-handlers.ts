@@ -1,7 +1,7 @@
 /**
- * The handlers for the calls that concern etcd's members. A call to a member URL goes to that member
- * (proxy/over-etcd/member-list.ts). At its plain address, the proxy answers as the leader would, and refuses a call that an operator
- * must send to each member (docs/over-etcd.md).
+ * The handlers for the calls that concern etcd's members. A call to a member URL goes to that
+ * member (proxy/over-etcd/member-list.ts). At its plain address, the proxy answers as the leader would,
+ * and refuses a call that an operator must send to each member (docs/over-etcd.md).
  */
 import { Status } from '#core/api/errors.js';
 import { METHODS, type Method } from '#core/api/methods.js';

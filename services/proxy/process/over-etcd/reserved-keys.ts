@@ -1,6 +1,7 @@
 /**
- * Keeps clients away from the keys and leases that the proxies reserve in etcd. The keys are the *records* with which a
- * proxy deduplicates writes (services/proxy/over-etcd/exactly-once/records.ts). `EtcdCluster` passes every request through here.
+ * Keeps clients away from the keys and leases that the proxies reserve in etcd.
+ * The keys are the *records* with which a proxy deduplicates writes (services/proxy/over-etcd/exactly-once/records.ts).
+ * `EtcdCluster` passes every request through here.
  *
  * The reserved keys sort last, so the proxy can truncate any range before them. Our decoder either reads a message
  * exactly as etcd does, or refuses the message. So a client can't show one key to the proxy, and another key to etcd.

@@ -1,6 +1,6 @@
 /**
- * Builds and reads etcd's messages for the protocol that deduplicates writes (services/proxy/over-etcd/exactly-once/records.ts).
- * `WriteCodec` describes each method.
+ * Builds and reads etcd's messages for the protocol that deduplicates writes
+ * (services/proxy/over-etcd/exactly-once/records.ts). `WriteCodec` describes each method.
  *
  * A client's write is wrapped in a transaction. The transaction's condition, the *guard*, is that a key of the proxy,
  * the *record*, has not changed. If the guard holds, the transaction executes the write, and puts a *tag* into the

@@ -1,4 +1,6 @@
-/** A first try, and then the life of one cluster until its restore. From `bucket` on, each step needs those before it. */
+/**
+ * A first try, and then the life of one cluster until its restore. From `bucket` on, each step needs those before it.
+ */
 import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { shellQuote } from '#core/text/shell-quote.js';

@@ -1,6 +1,6 @@
 /**
- * The user's own program: `writer.js ADDRESSES CERTIFICATES`. It writes and reads app/0, app/1 and so on, and retries nothing.
- * At SIGTERM it prints the number of keys. A failed call ends it with that error instead.
+ * The user's own program: `writer.js ADDRESSES CERTIFICATES`. It writes and reads app/0, app/1 and so on,
+ * and retries nothing. At SIGTERM it prints the number of keys. A failed call ends it with that error instead.
  */
 import assert from 'node:assert/strict';
 import process from 'node:process';

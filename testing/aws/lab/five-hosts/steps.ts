@@ -1,4 +1,7 @@
-/** docs/ec2.md from top to bottom, and the other pages for its hosts. Each command comes from a page; the steps add what a person does in the console. */
+/**
+ * docs/ec2.md from top to bottom, and the other pages for its hosts. Each command comes from a page;
+ * the steps add what a person does in the console.
+ */
 import assert from 'node:assert/strict';
 import { copyFileSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';

@@ -1,4 +1,6 @@
-/** The web that the hosts see: stand-ins for the downloads of Node.js and for checkip, and a bucket with the artefact. */
+/**
+ * The web that the hosts see: stand-ins for the downloads of Node.js and for checkip, and a bucket with the artefact.
+ */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { createReadStream, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -48,7 +50,9 @@ export async function packNode(folder: string): Promise<void> {
   writeFileSync(join(releases, 'SHASUMS256.txt'), `${lines.join('\n')}\n`);
 }
 
-/** Serves the files of `folder` over HTTPS, under all `SITES`. Returns the certificate that hosts must trust, as PEM. */
+/**
+ * Serves the files of `folder` over HTTPS, under all `SITES`. Returns the certificate that hosts must trust, as PEM.
+ */
 export async function serveDownloads(folder: string, address: string): Promise<string> {
   const [key, certificate] = [`${folder}.key`, `${folder}.pem`];
   const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=lab';

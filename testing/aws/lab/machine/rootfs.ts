@@ -31,7 +31,9 @@ const PACKAGES = [
   'python3-cffi-backend',
 ];
 
-/** Built in memory, because dpkg syncs after each file. Then it is copied, without the files that the lab does not need. */
+/**
+ * Built in memory, because dpkg syncs after each file. Then it is copied, without the files that the lab does not need.
+ */
 const MAKE = `
 set -eu
 mount -t tmpfs -o size=1500m,mode=755 tmpfs "$WORK"

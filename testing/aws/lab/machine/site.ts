@@ -1,4 +1,7 @@
-/** What each lab consists of: a network, a small web, bare instances without Node.js, and hosts with a clone of this repository. */
+/**
+ * What each lab consists of: a network, a small web, bare instances without Node.js, and hosts with a
+ * clone of this repository.
+ */
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
@@ -57,7 +60,10 @@ export class Site {
     return instance;
   }
 
-  /** Launches a host with Node.js, and a clone in ~/relevo. The clone is an overlay, so the lab does not change this repository. */
+  /**
+   * Launches a host with Node.js, and a clone in ~/relevo. The clone is an overlay, so the lab does not
+   * change this repository.
+   */
   async launchWithClone(
     host: string,
     member: Member,
@@ -91,7 +97,10 @@ export class Site {
     await this.network.disconnect(instance.settings.card);
   }
 
-  /** Lets the laptop reach a private address by a public one. An instance does not know its public address: the network translates it. */
+  /**
+   * Lets the laptop reach a private address by a public one. An instance does not know its public address:
+   * the network translates it.
+   */
   async publish(publicAddress: string, address: string): Promise<void> {
     const rule = `ip daddr ${publicAddress} dnat to ${address};`;
     const table = `table ip public { chain out { type nat hook output priority -100; ${rule} }; }`;

@@ -5,7 +5,9 @@ import type { Area, Behaviour } from '../behaviour.js';
 
 const bytes = (hex: string): Buffer => Buffer.from(hex.replaceAll(' ', ''), 'hex');
 
-/** Sends each message, and reads all keys after it. Of an error, only the code counts: its text is that of Go's decoder. */
+/**
+ * Sends each message, and reads all keys after it. Of an error, only the code counts: its text is that of Go's decoder.
+ */
 function sends(name: string, method: string, ...messages: readonly string[]): Behaviour {
   return {
     name,

@@ -1,4 +1,7 @@
-/** The service Cluster, and moving the leadership. Ids and the ports of the first members differ between servers, so they are left out. */
+/**
+ * The service Cluster, and moving the leadership. Ids and the ports of the first members differ between servers,
+ * so they are left out.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Status } from '#core/api/errors.js';
 import type { Fields, Json } from '../../program.js';

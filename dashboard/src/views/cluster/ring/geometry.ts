@@ -1,7 +1,7 @@
 /**
- * Where things are in the picture of the cluster. The nodes stand in a ring that is open towards the proxy, so that each
- * route reaches its node from the inside, and crosses no other route and no label. All lengths are in the units of the
- * SVG's view box. On a laptop, a unit is one pixel.
+ * Where things are in the picture of the cluster. The nodes stand in a ring that is open towards the proxy,
+ * so that each route reaches its node from the inside, and crosses no other route and no label.
+ * All lengths are in the units of the SVG's view box. On a laptop, a unit is one pixel.
  */
 import type { MemberStatus } from '#proto/generated/relevo/v1/status.js';
 
@@ -99,8 +99,8 @@ export function tallLayout(members: readonly MemberStatus[], hasProxy: boolean):
 }
 
 /**
- * For a lesson: a closed ring, which is as flat as its room demands. `aspect` is the room's height divided by its width.
- * A proxy is a small box on the left, and the ring then turns its gap towards it.
+ * For a lesson: a closed ring, which is as flat as its room demands. `aspect` is the room's height divided by
+ * its width. A proxy is a small box on the left, and the ring then turns its gap towards it.
  */
 export function lessonLayout(
   members: readonly MemberStatus[],

@@ -1,6 +1,6 @@
 /**
- * Draws one node of the ring (ring.tsx): a disc with its role and term, an arc for its timer, and during an election its
- * votes. A click selects the node.
+ * Draws one node of the ring (ring.tsx): a disc with its role and term, an arc for its timer, and during an election
+ * its votes. A click selects the node.
  */
 import type { MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import { NO_NODE } from '#dashboard/src/sources/source.js';

@@ -65,7 +65,9 @@ export interface Place extends Point {
   readonly height: number;
 }
 
-/** Returns the ends of a line between the edges of two boxes. It runs `offset` beside the line between their centres. */
+/**
+ * Returns the ends of a line between the edges of two boxes. It runs `offset` beside the line between their centres.
+ */
 export function connect(from: Place, to: Place, offset: number): readonly [Point, Point] {
   const shift = perpendicular(from, to, offset);
   const shifted = ({ x, y }: Point): Point => ({ x: x + shift.x, y: y + shift.y });

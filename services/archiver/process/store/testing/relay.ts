@@ -6,8 +6,8 @@ import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /**
- * The server does not get the request with `reset`, or with an answer of the relay. It gets it with `lost-answer`, and with
- * `half-answer`, which ends the connection in the middle of the body.
+ * The server does not get the request with `reset`, or with an answer of the relay. It gets it with `lost-answer`,
+ * and with `half-answer`, which ends the connection in the middle of the body.
  */
 export type Fault = 'reset' | 'lost-answer' | 'half-answer' | { status: number; body: string };
 

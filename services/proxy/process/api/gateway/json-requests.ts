@@ -1,6 +1,7 @@
 /**
- * Converts the JSON of a gateway request to Protocol Buffers, as strictly as etcd's gateway. As in etcd, unknown fields
- * and unknown names in enums are ignored, except in a comparison. Source: "ProtoJSON Format" in the documentation of Protocol Buffers.
+ * Converts the JSON of a gateway request to Protocol Buffers, as strictly as etcd's gateway.
+ * As in etcd, unknown fields and unknown names in enums are ignored, except in a comparison.
+ * Source: "ProtoJSON Format" in the documentation of Protocol Buffers.
  *
  * This module has its own parser, because `JSON.parse` would round numbers above 2^53, hide repeated names, and build
  * millions of objects from a hostile text.

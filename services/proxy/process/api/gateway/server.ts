@@ -52,9 +52,9 @@ export function createJsonGateway(
   const options = { ...HTTP_OPTIONS, IncomingMessage: restrictUpgrades(isWebSocket) };
   const listener = guardedHttp('the JSON gateway', handleRequest, limits.memory);
   const server = createServer(options, listener);
-  // Node's parser normally reads past the socket object. After the port has put its first bytes back, a pause then has
-  // no effect, and a waiting body is read without a limit. A listener for `data` makes the parser use the socket object.
-  // Node.js 24 does not need this listener, and would buffer twice as much.
+  // Node's parser normally reads past the socket object. After the port has put its first bytes back,
+  // a pause then has no effect, and a waiting body is read without a limit. A listener for `data` makes the parser use
+  // the socket object. Node.js 24 does not need this listener, and would buffer twice as much.
   if (Number.parseInt(process.versions.node) < 24)
     server.on('connection', (socket) => socket.on('data', () => undefined));
   const webSockets = new WebSocketServer({

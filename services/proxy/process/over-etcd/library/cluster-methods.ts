@@ -52,7 +52,10 @@ export class ClusterMethods {
     );
   }
 
-  /** Moves the leadership, unless `term` is over. The ids are node ids of this proxy. With `to` 0, any voter but `from` may lead. */
+  /**
+   * Moves the leadership, unless `term` is over. The ids are node ids of this proxy.
+   * With `to` 0, any voter but `from` may lead.
+   */
   async transfer({ to, from, term }: TransferLeadershipRequest, call: ApiCall) {
     const isRequested = (id: number): boolean => (to === 0 ? id !== from : id === to);
     let current = await this.#readLeader(call);

@@ -1,6 +1,6 @@
 /**
- * Builds `Modify` (extensions.proto) from etcd's calls: a read and a grant if they are needed, and a transaction. A lease that the key
- * leaves stays until its end, because revoking it could delete other keys.
+ * Builds `Modify` (extensions.proto) from etcd's calls: a read and a grant if they are needed, and a transaction.
+ * A lease that the key leaves stays until its end, because revoking it could delete other keys.
  */
 import { METHODS, type NewResponse, type RequestOf } from '#core/api/methods.js';
 import { addToCounter, holdsFor, parseRequest } from '#core/kv/index.js';
@@ -18,7 +18,10 @@ type Response = NewResponse<'Modify'>;
 const NO_LIMITS = { requestBytesMax: Infinity, txnOperationsMax: Infinity };
 
 export class Modifications {
-  /** For each key, the newest write that reads it first. Such writes take turns, so they conflict only with other proxies. */
+  /**
+   * For each key, the newest write that reads it first. Such writes take turns, so they conflict
+   * only with other proxies.
+   */
   readonly #newest = new Map<string, Promise<unknown>>();
 
   constructor(private readonly api: ApiClient) {}

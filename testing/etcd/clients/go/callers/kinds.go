@@ -194,8 +194,8 @@ func (s *store) watch(key string, take func(*clientv3.Event), options ...clientv
 	}()
 }
 
-// Each caller updates its own keys if their revision is unchanged, while one watch gets all changes with the previous values.
-// A caller waits if the watch is far behind, so the rate is also that of the events.
+// Each caller updates its own keys if their revision is unchanged, while one watch gets all changes with the
+// previous values. A caller waits if the watch is far behind, so the rate is also that of the events.
 func (s *store) guarded() operation {
 	unseen := make(chan struct{}, 1000)
 	revisions := make([]int64, s.Keys)
@@ -250,8 +250,8 @@ func (s *store) renewOnce() load {
 	}}
 }
 
-// Of ten small requests, five are guarded updates, three are gets, one puts a key with a lease, and one keeps a lease alive. Each
-// namespace has a watch, and one caller lists all keys in pages all the time.
+// Of ten small requests, five are guarded updates, three are gets, one puts a key with a lease, and one keeps a
+// lease alive. Each namespace has a watch, and one caller lists all keys in pages all the time.
 func (s *store) kubernetes() load {
 	update, leases := s.guarded(), s.grant(1000)
 	for namespace := range 100 {

@@ -1,5 +1,6 @@
-// Package main puts load on a server with etcd's Go client, for npm run bench. It reads tasks from its input, and prints one
-// result for each, all as lines of JSON. The first task prepares the keys, watches and leases before it runs.
+// Package main puts load on a server with etcd's Go client, for npm run bench. It reads tasks from its input,
+// and prints one result for each, all as lines of JSON. The first task prepares the keys, watches and
+// leases before it runs.
 package main
 
 import (
@@ -34,7 +35,8 @@ type task struct {
 // An operation gets a number that is different in each call.
 type operation func(ctx context.Context, caller, n int) error
 
-// A load is measured by its operation. The operation beside it, if any, runs in one more caller, and has its own latencies.
+// A load is measured by its operation. The operation beside it, if any, runs in one more caller,
+// and has its own latencies.
 type load struct{ measured, beside operation }
 
 func main() {

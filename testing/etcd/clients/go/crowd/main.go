@@ -1,4 +1,5 @@
-// Package main puts many calls, cancellations and logins on one server with etcd's Go client. Any error ends it with status 1.
+// Package main puts many calls, cancellations and logins on one server with etcd's Go client.
+// Any error ends it with status 1.
 package main
 
 import (
@@ -60,7 +61,8 @@ func watches(client *clientv3.Client) string {
 	return fmt.Sprintf("%d watch streams got their event, and were cancelled", *calls)
 }
 
-// The holder unlocks only when all others wait. The first hundred then get the lock in turn, and the rest give up together.
+// The holder unlocks only when all others wait. The first hundred then get the lock in turn,
+// and the rest give up together.
 func locks(client *clientv3.Client) string {
 	service := v3lockpb.NewLockClient(client.ActiveConnection())
 	lock := func(within context.Context) (*v3lockpb.LockResponse, error) {

@@ -1,4 +1,5 @@
-// Large responses beside small puts. The argument is the address of a proxy or of etcd. It ends with status 1 if a request fails.
+// Large responses beside small puts. The argument is the address of a proxy or of etcd.
+// It ends with status 1 if a request fails.
 package main
 
 import (

@@ -1,5 +1,6 @@
-// Transfers between accounts with concurrency.NewSTM. The argument is the address of a proxy or of etcd. The program prints "halfway"
-// after half of them, and the rate at the end. It ends with status 1 if a transfer fails, or if the accounts are wrong.
+// Transfers between accounts with concurrency.NewSTM. The argument is the address of a proxy or of etcd.
+// The program prints "halfway" after half of them, and the rate at the end. It ends with status 1 if a transfer fails,
+// or if the accounts are wrong.
 package main
 
 import (

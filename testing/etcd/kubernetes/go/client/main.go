@@ -1,5 +1,5 @@
-// Package main uses two API servers of Kubernetes until its input is closed. It writes through the first server, watches
-// through the second, and lists through both.
+// Package main uses two API servers of Kubernetes until its input is closed. It writes through the first server,
+// watches through the second, and lists through both.
 package main
 
 import (

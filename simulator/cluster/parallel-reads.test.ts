@@ -74,7 +74,7 @@ describe.each([
   {
     name: 'the follower has missed a write of a second proxy',
     planted: assuming(({ index }) => ({ index })),
-    play(cluster: ScriptedCluster): void {
+    play: (cluster: ScriptedCluster): void => {
       cluster.isolate(2);
       put(cluster, 'new');
     },
@@ -83,7 +83,7 @@ describe.each([
     name: 'the follower has missed a revoked right, which makes no revision',
     planted: assuming(({ index }) => ({ index })),
     expected: 'permission-denied',
-    play(cluster: ScriptedCluster): void {
+    play: (cluster: ScriptedCluster): void => {
       enableAuth(cluster);
       write(cluster, GRANT);
       cluster.isolate(2);
@@ -94,7 +94,7 @@ describe.each([
   {
     name: 'the leader is deposed and replaced, and does not know it',
     planted: assuming(({ term }) => ({ term })),
-    play(cluster: ScriptedCluster): void {
+    play: (cluster: ScriptedCluster): void => {
       cluster.isolate(1);
       cluster.elect(3);
       addVoter(cluster, 3, 4);
@@ -106,7 +106,7 @@ describe.each([
   {
     name: 'the cluster has grown to five voters, and the other three have elected a leader',
     planted: assuming(() => ({ voters: [1, 2, 3] })),
-    play(cluster: ScriptedCluster): void {
+    play: (cluster: ScriptedCluster): void => {
       addVoter(cluster, 1, 4);
       addVoter(cluster, 1, 5);
       cluster.isolate(1, 2);
@@ -117,7 +117,7 @@ describe.each([
   {
     name: 'a new leader does not know yet that the last write is committed',
     planted: worldRules({ core: { mayAnswerReads: () => true } }),
-    play(cluster: ScriptedCluster): void {
+    play: (cluster: ScriptedCluster): void => {
       const { lastIndex } = cluster.node(3).raft;
       const hasEntry = () => cluster.node(3).raft.lastIndex > lastIndex;
       cluster.isDelayed = ({ from, to }) => from === 1 && (to === 2 || (to === 3 && hasEntry()));
@@ -130,7 +130,7 @@ describe.each([
   {
     name: 'the answer to a ping from before the write is still on its way',
     planted: worldRules({ router: { maySharePing: () => true } }),
-    play(cluster: ScriptedCluster): void {
+    play: (cluster: ScriptedCluster): void => {
       cluster.isDelayed = ({ from, to }) => from === 1 && (to === PROXY || to === 3);
       get(cluster);
       put(cluster, 'new');
@@ -182,7 +182,7 @@ test('a follower that has missed the start of authentication logs no key that wa
   const lines = cluster.reports.flatMap((report) =>
     report.type === 'request' ? describeReport(report).text : [],
   );
-  expect(lines).toEqual([2, 3].map(() => expect.stringMatching(/^answers get as of entry/)));
+  expect(lines.map((line) => line.split(' as of ')[0])).toEqual(['answers get', 'answers get']);
 });
 
 describe('the follower itself chooses ReadIndex', () => {

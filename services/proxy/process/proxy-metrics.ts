@@ -17,7 +17,7 @@ const ROUTER_METRICS = [
   ['queue_requests', 'queued', 'Number of requests that wait for a node, or for their turn.'],
   ['queue_bytes', 'queuedBytes', 'Size of the waiting requests, in bytes.'],
   ['in_flight', 'inFlight', 'Number of requests that were sent to nodes and have no answer yet.'],
-  ['resends_total', 'resends', 'Number of retries, at another node or a new leader.'],
+  ['resends_total', 'resends', 'Number of requests that were sent to a node again.'],
   ['overloaded_total', 'overloaded', 'Number of requests that were rejected because of a limit.'],
   ['timeouts_total', 'timedOut', 'Number of requests that timed out in the proxy.'],
 ] as const;

@@ -64,7 +64,7 @@ export function addProxyMetrics(
   }
   metrics.counter(
     'relevo_proxy_linearizable_reads_total',
-    'Number of linearizable reads. The way `parallel` takes one round trip, and `read-index` takes two.',
+    'Number of successful linearizable reads, also of members and users. The way `parallel` takes one round trip, and `read-index` takes two.',
     () => [
       { labels: { way: 'parallel' }, value: routerView().parallelReads },
       { labels: { way: 'read-index' }, value: routerView().readIndexReads },

@@ -179,7 +179,9 @@ test('a write that was carried out is not called refused when its user loses the
 
 test('root keeps its rights while authentication is enabled', () => {
   const state = State.withUsers();
+  state.write(change('add-role', { role: 'root' }), 'root');
   const taken = [
+    change('remove-role', { role: 'root' }),
     change('remove-user', { user: 'root' }),
     change('revoke-role', { user: 'root', role: 'root' }),
   ];
@@ -188,6 +190,29 @@ test('root keeps its rights while authentication is enabled', () => {
   expect(state.told(put('anything'))).toBe('put');
   for (const each of taken.toReversed()) expect(state.told(each)).toBe('auth');
   expect(state.told(change('enable'))).toBe('no-root-user');
+});
+
+test('a new role with the name of a removed role has no users', () => {
+  const state = State.withUsers();
+  for (const name of ['remove-role', 'add-role'] as const)
+    state.write(change(name, { role: 'some' }), 'root');
+  expect(state.store.auth.viewFor('ada')).toMatchObject({ users: [{ roles: [] }], roles: [] });
+});
+
+test('a login is refused if authentication was disabled while its password was checked', () => {
+  const state = State.withUsers();
+  state.write(change('disable'), 'root');
+  expect(state.logIn('ada', 'late')).toMatchObject({ code: 'auth-disabled' });
+});
+
+test('no permission covers the empty key', () => {
+  const state = State.withUsers();
+  const permission = { key: '\0', end: '\0', access: 'read' } as const;
+  state.write(change('grant-permission', { role: 'some', permission }), 'root');
+  expect(['', '\0'].map((key) => state.store.auth.mayRead('ada', { key, end: null }))).toEqual([
+    false,
+    true,
+  ]);
 });
 
 test('what a user sees of the others', () => {

@@ -1,40 +1,12 @@
 import { jest } from '@jest/globals';
 import { EventEmitter } from 'node:events';
 import type { ServerResponse } from 'node:http';
-import { evaluateHealth, type ClusterView } from '#runtime/rpc/admin/admin.js';
-import { emptyMetrics } from '#services/proxy/metrics/request-metrics.js';
 import type { RouterView } from '#services/proxy/types.js';
+import { CLUSTER, VIEW } from '../testing/empty-cluster.js';
 import { ClusterWatch } from './cluster-watch.js';
 import { EventStreams } from './event-streams.js';
 
 const MINUTE_MS = 60_000;
-const VIEW: RouterView = {
-  nodes: [],
-  leader: 1,
-  readers: [],
-  clients: 0,
-  queued: 0,
-  queuedBytes: 0,
-  watches: 0,
-  inFlight: 0,
-  parallelReads: 0,
-  readIndexReads: 0,
-  resends: 0,
-  overloaded: 0,
-  timedOut: 0,
-  failovers: 0,
-  lastFailover: null,
-  lastHold: null,
-  served: emptyMetrics(),
-};
-
-const CLUSTER: ClusterView = {
-  ...evaluateHealth([]),
-  clusterId: 'c',
-  servedBy: 'proxy',
-  queued: 0,
-  clockMs: 0,
-};
 
 /** Takes all that it is sent. */
 class OpenViewer extends EventEmitter {

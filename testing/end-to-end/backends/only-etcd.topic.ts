@@ -1,5 +1,6 @@
 /** What holds for the library and the command only in front of etcd. */
-import { RECORDS_PREFIX } from '#core/api/reserved.js';
+import { isReservedLease, RECORDS_PREFIX } from '#core/api/reserved.js';
+import { int64Of } from '#core/protobuf/index.js';
 import {
   backendAt,
   ETCD_VERSION,
@@ -38,6 +39,26 @@ describe('only in front of etcd', () => {
       const record = Buffer.from(`${RECORDS_PREFIX}x`, 'latin1');
       await expect(client.put(record, 'v')).rejects.toThrow('reserved');
       await expect(client.watch(record).next()).rejects.toThrow('reserved');
+    });
+
+    test("etcd's API shows neither the records nor the lease of the proxy", async () => {
+      const { connect, endpoint, bare } = await overEtcd(ONE_MEMBER);
+      await (await connect()).put('a', 'v');
+      const post = (address: string, path: string, body = {}) =>
+        fetch(`http://${address}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) });
+      const showsLease = async (address: string): Promise<boolean> => {
+        const { leases = [] } = (await (await post(address, 'lease/leases')).json()) as {
+          leases?: { ID: string }[];
+        };
+        return leases.some(({ ID }) => isReservedLease(int64Of(BigInt(ID))));
+      };
+      expect([await showsLease(bare), await showsLease(endpoint)]).toEqual([true, false]);
+      const watch = await post(endpoint, 'watch', {
+        create_request: { key: btoa(RECORDS_PREFIX) },
+      });
+      const reader = watch.body?.pipeThrough(new TextDecoderStream()).getReader();
+      expect((await reader?.read())?.value).toContain('reserved');
+      await reader?.cancel();
     });
 
     test('without a proxy, the error has the command that starts one', async () => {

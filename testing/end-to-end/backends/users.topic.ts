@@ -1,7 +1,9 @@
 /** Users, their rights, and the backup that contains them. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { RECORDS_PREFIX } from '#core/api/reserved.js';
 import { onBothBackends, ROOT, type Backend } from '../etcd-fixture.js';
+import { afterTest } from '../fixture.js';
 
 const APP = { name: 'app', password: 'a password' };
 const AS_ROOT = `--user=${ROOT.name}:${ROOT.password}`;
@@ -102,6 +104,24 @@ describe('users', () =>
       };
       expect(await importText('app/1 = 1\nm = 1\nz/1 = 1')).toMatchObject({ status: 2, out: '' });
       expect((await importText('app/1 = 1\nz/1 = 1\nz/2 = 1')).out).toContain('wrote 3 keys');
+    });
+
+    test('a user who may only write a key does not get its previous value', async () => {
+      const { connect, endpoint } = await sharedBackend(addUsers);
+      const { auth } = await connect({ user: ROOT });
+      await auth.addRole('writer');
+      afterTest(() => auth.removeRole('writer'));
+      await auth.permit('writer', 'write', { all: true });
+      // With this right, the proxy could wrap the put in a transaction, where old releases of etcd check less.
+      await auth.permit('writer', 'read-write', { prefix: Buffer.from(RECORDS_PREFIX, 'latin1') });
+      await auth.grantRole(APP.name, 'writer');
+      const { token = '' } = await connect({ user: APP });
+      const response = await fetch(`http://${endpoint}/v3/kv/put`, {
+        method: 'POST',
+        headers: { authorization: token },
+        body: JSON.stringify({ key: btoa('unreadable'), prev_kv: true }),
+      });
+      expect(await response.text()).toContain('permission denied');
     });
 
     test('a session belongs to its user, with any login', async () => {

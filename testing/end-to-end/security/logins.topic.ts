@@ -9,6 +9,7 @@ import { CODE_TRAILER, OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { NodeObserver } from '#runtime/rpc/admin/observer.js';
 import {
+  afterTest,
   followersOf,
   leaderOf,
   ONE_NODE,
@@ -69,11 +70,12 @@ const OPERATOR_PATHS = [AdminService, ObserverService]
   .map(({ path }) => path)
   .filter((path) => !PUBLIC_PATHS.includes(path));
 
-/**
- * The code of the error with which the first node ends a call, or `done`. On the wire, a unary call is a stream too.
- */
-function codeAtNode(path: string, token: string | undefined): Promise<string> {
-  const { address = '' } = shared.cluster.nodes[0] ?? {};
+/** The code of the error with which a process ends a call, or `done`. On the wire, a unary call is a stream too. */
+function codeAt(
+  path: string,
+  token: string | undefined,
+  address = shared.cluster.nodes[0]?.address ?? '',
+): Promise<string> {
   // A node checks the rights before it forwards the call.
   const request =
     path === AdminService.hashKeys.path
@@ -137,6 +139,7 @@ describe('logins', () => {
     ['maintenance/alarm', {}, 'done'],
     ['maintenance/alarm', { action: 'DEACTIVATE', alarm: 'NOSPACE' }, DENIED],
     ['maintenance/defragment', {}, DENIED],
+    ['maintenance/downgrade', {}, DENIED],
     ['maintenance/hash', {}, DENIED],
     ['maintenance/transfer-leadership', { targetID: 1 }, DENIED],
     ['cluster/member/remove', { ID: 1 }, DENIED],
@@ -147,11 +150,24 @@ describe('logins', () => {
     expect(await Promise.all(answers)).toEqual([NOBODY, EXPIRED, toAda]);
   });
 
+  test('a user who may read all keys may not hash them', async () => {
+    const { auth } = await shared.connect(undefined, { user: ROOT });
+    await auth.addRole('all');
+    afterTest(() => auth.removeRole('all'));
+    await auth.permit('all', 'read', { all: true });
+    await auth.grantRole(ADA.name, 'all');
+    const token = await logIn(ADA);
+    expect(await told('maintenance/hash', {}, token)).toBe(DENIED);
+    expect(await codeAt(AdminService.hashKeys.path, token, shared.cluster.endpoints[0])).toBe(
+      'permission-denied',
+    );
+  });
+
   test.each(OPERATOR_PATHS)('%s at a node needs the role root', async (path) => {
     const ada = await shared.connect(shared.cluster.nodes[0]?.name, { user: ADA });
     // After a read, this node knows the login.
     await ada.get('app/a');
-    expect([await codeAtNode(path, undefined), await codeAtNode(path, ada.token)]).toEqual([
+    expect([await codeAt(path, undefined), await codeAt(path, ada.token)]).toEqual([
       'not-authenticated',
       'permission-denied',
     ]);

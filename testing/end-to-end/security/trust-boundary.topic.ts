@@ -1,4 +1,5 @@
-/** Requests that our own client never sends, on the envelope streams of real processes with TLS and users. */
+/** Requests that our own client never sends, on the streams of real processes with users. */
+import { join } from 'node:path';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { METHODS } from '#core/api/methods.js';
 import {
@@ -12,10 +13,12 @@ import { encode } from '#core/protobuf/index.js';
 import { Position } from '#proto/generated/messages.js';
 import { dialEnvelopeStream, PeerKind } from '#runtime/rpc/envelope/index.js';
 import { GREETING } from '#runtime/rpc/envelope/testing/loopback.js';
+import { cleanUp, linkTo } from '#runtime/rpc/peer/testing/loopback.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
 import { identityIn } from '#runtime/tls/testing/certificates.js';
 import { encodeRequest } from '#services/client/index.js';
 import { afterTest, sharedCluster } from '../fixture.js';
-import { certificateOf, READER, WITH_TLS_AND_USERS } from './clusters.js';
+import { certificateOf, READER, WITH_TLS_AND_USERS, WITH_USERS } from './clusters.js';
 import { OTHER, OWN } from './ways-in.js';
 
 type Ask = (kind: number, more: Partial<Request>) => Promise<Reply>;
@@ -25,8 +28,13 @@ async function streamOf(name: string, port: 'proxy' | 'node'): Promise<Ask> {
   const { cluster } = await sharedCluster(WITH_TLS_AND_USERS);
   const address = (port === 'proxy' ? cluster.endpoints[0] : cluster.nodes[1]?.address) ?? '';
   const identity = identityIn(await certificateOf(cluster, name), 'client');
+  afterTest(() => identity.close());
+  return dial(address, PeerKind.PEER_KIND_CLIENT, identity);
+}
+
+function dial(address: string, peerKind: PeerKind, identity: TlsIdentity | null): Ask {
   const waiting = new Map<number, (reply: Reply) => void>();
-  const greeting = { ...GREETING, kind: PeerKind.PEER_KIND_CLIENT, clusterId: '' };
+  const greeting = { ...GREETING, kind: peerKind, clusterId: '' };
   const events = {
     connected: () => undefined,
     lost: () => undefined,
@@ -34,7 +42,6 @@ async function streamOf(name: string, port: 'proxy' | 'node'): Promise<Ask> {
     replies: (replies: Reply[]) => replies.forEach((reply) => waiting.get(reply.id)?.(reply)),
   };
   const session = dialEnvelopeStream(address, greeting, events, { identity });
-  afterTest(() => identity.close());
   afterTest(() => session.close());
   return (kind, more) =>
     new Promise((resolve) => {
@@ -49,6 +56,24 @@ function field(number: number, ...parts: (string | Uint8Array)[]): Uint8Array {
   const content = Buffer.concat(parts.map((part) => Buffer.from(part)));
   return new BinaryWriter().tag(number, WireType.LengthDelimited).bytes(content).finish();
 }
+
+test('without TLS, a caller that claims to be a proxy can not name a certificate', async () => {
+  const { cluster } = await sharedCluster(WITH_USERS);
+  const ask = dial(cluster.nodes[0]?.address ?? '', PeerKind.PEER_KIND_PROXY, null);
+  const claimed = { ...encodeRequest('Range', { key: OTHER }), caller: { certificate: 'root' } };
+  expect((await ask(RequestKind.read, claimed)).code).toBe('not-authenticated');
+});
+
+test('a node can not greet under the id of another node', async () => {
+  const { cluster } = await sharedCluster(WITH_TLS_AND_USERS);
+  const identity = identityIn(join(cluster.dataDirectory, 'tls/nodes/cy'), 'peerClient');
+  afterTest(() => identity.close());
+  afterTest(cleanUp);
+  const [ada, bob, cy] = [cluster.node('ada'), cluster.node('bob'), cluster.node('cy')];
+  const greeting = { nodeId: ada.id, toNodeId: bob.id };
+  const { first } = linkTo(`127.0.0.1:${bob.peerPort}`, greeting, { identity });
+  expect((await first('refused')).message).toContain(`its certificate is node ${cy.id}'s`);
+});
 
 describe.each(['proxy', 'node'] as const)('an envelope stream at a %s', (port) => {
   test('a certificate that names no user can not act as root', async () => {

@@ -28,8 +28,15 @@ import {
   HOSTS,
   identityIn,
   issuedIn,
+  profileIn,
   read,
 } from '#runtime/tls/testing/certificates.js';
+import { fixedIdentity, gateOf, handshake } from '#runtime/tls/testing/handshake.js';
+import {
+  clientTlsOptions,
+  peerTlsOptions,
+  type ClientTlsOptions,
+} from '#runtime/rpc/transport/client-tls.js';
 import { until } from '#tools/cluster/until.js';
 
 const SECRET = 'the-name-of-this-cluster';
@@ -416,4 +423,15 @@ describe('the HTTP port', () => {
     expect(await get('/metrics', shown)).toMatch(/^200 [^]*process_cpu/);
     expect(await get('/', shown)).toBe(`200 ${SECRET}`);
   });
+});
+
+test('a caller accepts only the host or the node that it has dialled', async () => {
+  const identityOf = (role: 'client' | 'peer') => fixedIdentity(profileIn(ours('nodes/ada'), role));
+  const errorAt = async (role: 'server' | 'peer', options: ClientTlsOptions) =>
+    (await handshake(gateOf(profileIn(ours('nodes/bob'), role)), options)).caller;
+  const [client, peer] = [identityOf('client'), identityOf('peer')];
+  expect(await errorAt('server', clientTlsOptions(client, '127.0.0.1:1'))).toBe('');
+  expect(await errorAt('server', clientTlsOptions(client, 'other:1'))).toContain('not for other');
+  expect(await errorAt('peer', peerTlsOptions(peer, 2))).toBe('');
+  expect(await errorAt('peer', peerTlsOptions(peer, 3))).toContain('node 3 was expected');
 });

@@ -23,7 +23,7 @@ function start(poolBytes = 120 * MB, { confirmsLate = false, isProgressOrdered =
     note: () => undefined,
     hasOrderedProgress: isProgressOrdered,
     confirmsLate,
-    permits: () => ++counts.rightsChecks > 0,
+    permits: (token) => ++counts.rightsChecks > 0 && token === 'token',
   });
   const reply = (message: Reply) => void replies.push(message);
   const proxy = new SharedWatches({
@@ -39,11 +39,11 @@ function start(poolBytes = 120 * MB, { confirmsLate = false, isProgressOrdered =
   /** Returns the id. */
   const watch = (
     key: string,
-    { connection = 'one', address = '10.0.0.1', credit = 8, fields = {} } = {},
+    { connection = 'one', address = '10.0.0.1', credit = 8, fields = {}, token = 'token' } = {},
   ): number => {
     const payload = encode(WatchRequest, { createRequest: { key, ...fields } });
     const request = emptyRequest(++counts.watches, RequestKind.watch);
-    proxy.add({ ...request, payload, credit, caller: { address, connection } }, 'token');
+    proxy.add({ ...request, payload, credit, caller: { address, connection } }, token);
     return request.id;
   };
   /** Runs until this many replies have come, and returns them. */
@@ -238,4 +238,13 @@ test('only releases with the fix are trusted about progress', () => {
   expect([...fixed, '3.4.23', '3.4.30', '3.5.7', '3.5.12', ''].filter(hasOrderedProgress)).toEqual(
     fixed,
   );
+});
+
+test('a watch does not get the rights of an equal watch from the same address', () => {
+  const { watch, take, run, put } = start();
+  const permitted = watch('a');
+  watch('a', { token: 'without rights' });
+  take(2);
+  put('a', 1);
+  expect(new Set(run(1).map(({ id }) => id))).toEqual(new Set([permitted]));
 });

@@ -7,6 +7,7 @@ import { ALL_METHODS, METHODS, type Method, type MethodName } from '../../api/me
 import { mayOmitPairs } from '../../api/omitted-pairs.js';
 import { encode, splitFields, type MessageType } from '../../protobuf/index.js';
 import { anyMessage } from '../../protobuf/testing/arbitraries.js';
+import { LOGIN_ENDED } from '../auth/auth.js';
 import { memoryOfAnswer, memoryOfAnswerWith } from '../sessions/stored-answer.js';
 import { checkedText } from '../commands/checked-command.js';
 import { plainPair } from '../data/stored-pair.js';
@@ -102,10 +103,7 @@ interface Sample {
 /** Distinct requests that `parse` accepts, out of `drawn` random ones. */
 function samplesOf(method: Method, scalars: Partial<typeof TELLING>, drawn: number): Sample[] {
   const distinct = new Map<string, Sample>();
-  for (const request of fc.sample(anyMessage(method.request, scalars), {
-    numRuns: drawn,
-    seed: 1,
-  })) {
+  for (const request of fc.sample(anyMessage(method.request, scalars), drawn)) {
     const payload = encode(method.request, request as object);
     const parsed = parseRequest(method, payload, LIMITS);
     if (parsed.kind === 'refused') continue;
@@ -115,9 +113,13 @@ function samplesOf(method: Method, scalars: Partial<typeof TELLING>, drawn: numb
   return [...distinct.values()];
 }
 
+function succeeds(write: WriteOperation): boolean {
+  return run(usual(), write, { user: 'root' }).kind !== 'refused';
+}
+
 /** Some of the writes that succeed for root, and a few of the others. */
 function selectionOf(writes: readonly WriteOperation[]): WriteOperation[] {
-  const done = writes.filter((each) => run(usual(), each, { user: 'root' }).kind !== 'refused');
+  const done = writes.filter(succeeds);
   return [...done.slice(0, 30), ...writes.filter((each) => !done.includes(each)).slice(0, 5)];
 }
 
@@ -152,7 +154,17 @@ function hasLeaseField({ fields }: MessageType, depth = 0): boolean {
 
 const NODE_METHODS = ALL_METHODS.filter(({ route }) => route !== 'proxy');
 const CASES = NODE_METHODS.map((method) => {
-  const samples = samplesOf(method, TELLING, 300);
+  // Few requests of some methods succeed, so an unlucky seed needs more of them.
+  for (const drawn of [300, 1_000, 10_000]) {
+    const found = caseOf(method, drawn);
+    if (method.route === 'write' ? found.writes.some(succeeds) : found.samples.length > 0)
+      return found;
+  }
+  throw new Error(`no random request of ${method.name} succeeds; add its values to TELLING`);
+});
+
+function caseOf(method: Method, drawn: number) {
+  const samples = samplesOf(method, TELLING, drawn);
   const operations = samples.map(({ operation }) => operation);
   return {
     name: method.name,
@@ -162,7 +174,10 @@ const CASES = NODE_METHODS.map((method) => {
     writes: method.route === 'read' ? [] : selectionOf(operations.filter(isWrite)),
     queries: operations.filter(isQuery),
   };
-});
+}
+
+// A test must not pass because it has skipped all its samples.
+beforeEach(() => expect.hasAssertions());
 
 describe('the table', () => {
   const DEFINITIONS = [...WRITES, ...QUERIES, ...OTHERS];
@@ -311,14 +326,18 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', (row) =>
 
   test('is not OK without the right, even with the number and checksum of a permitted write', () => {
     for (const operation of writes) {
-      if (usual().store.authorizeRead(operation, 'idle') === null) continue;
       const driver = usual();
       driver.apply({ kind: 'open-session', session: 77, owner: 'user:idle' });
       const id = { user: 'idle', session: 77, sequence: 1, lowestAwaited: 1, sum: 5 };
       expect(run(driver, { kind: 'grant', lease: 0, ttl: 9 }, id).kind).toBe('grant');
+      // Some writes need only a login. auth/rights.test.ts says which.
+      const needsOnlyLogin = driver.store.authorizeRead(operation, 'idle') === null;
+      const forbidden = needsOnlyLogin ? { ...id, user: LOGIN_ENDED } : id;
       // The leader refuses it before the log, and before it hashes a password.
-      expect(driver.store.authorizeWrite({ ...NO_SESSION, ...id, operation })).not.toBeNull();
-      expect(run(driver, operation, id).kind).toBe('refused');
+      expect(
+        driver.store.authorizeWrite({ ...NO_SESSION, ...forbidden, operation }),
+      ).not.toBeNull();
+      expect(run(driver, operation, forbidden).kind).toBe('refused');
     }
   });
 

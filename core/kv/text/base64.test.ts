@@ -53,7 +53,9 @@ test('each text stands for one byte-string, and each byte-string has one text', 
     fc.property(fc.array(alphabet, { maxLength: 12 }), (characters) => {
       const text = characters.join('');
       const bytes = fromBase64(text);
-      if (bytes !== null) expect(toBase64(bytes)).toBe(text);
+      // Node reads any text, but writes only the canonical one.
+      const lenient = Buffer.from(text, 'base64');
+      expect(bytes).toBe(lenient.toString('base64') === text ? lenient.toString('latin1') : null);
     }),
     { numRuns: sized(5_000) },
   );

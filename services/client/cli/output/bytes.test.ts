@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { parseBytes, keyAfter, formatBytes } from './bytes.js';
-import { decodeUtf8 } from '../../library/results.js';
 
 const bytes = (...codes: number[]): Uint8Array => new Uint8Array(codes);
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -17,15 +16,18 @@ describe('formatBytes', () => {
     expect(formatBytes(value)).toBe(text);
   });
 
-  test('never lets a control character through, and two values never look alike', () => {
+  test('never lets a control character through', () => {
     fc.assert(
-      fc.property(fc.uint8Array(), fc.uint8Array(), (one, other) => {
+      fc.property(fc.uint8Array(), (one) => {
         expect(formatBytes(one)).not.toMatch(/[\p{Cc}\p{Cf}]/u);
-        if (decodeUtf8(one) !== null && decodeUtf8(other) !== null) {
-          expect(formatBytes(one) === formatBytes(other)).toBe(Buffer.compare(one, other) === 0);
-        }
       }),
     );
+  });
+
+  test('two texts never look alike, also if one spells the escapes of the other', () => {
+    const parts = ['', '\\', '\n', 'n', '\x1b', 'x1b', '\u202E', 'u{202e}'];
+    const texts = new Set(parts.flatMap((a) => parts.flatMap((b) => parts.map((c) => a + b + c))));
+    expect(new Set([...texts].map((text) => formatBytes(encode(text)))).size).toBe(texts.size);
   });
 });
 

@@ -54,6 +54,14 @@ const BANNED_IN_TESTS = [
     'CallExpression > MemberExpression.callee:matches([property.name=/^(only|skip)$/][object.name=/^(test|it|describe)$/], [object.property.name=/^(only|skip)$/][property.name="each"])',
     'Every test must run. If it needs a program, use `needs`.',
   ),
+  banned(
+    'CallExpression[callee.object.name="fc"][callee.property.name=/^(assert|check|sample)$/] > ObjectExpression > Property[key.name="seed"]',
+    'A fixed seed ignores TEST_SEED. Leave it out.',
+  ),
+  banned(
+    `ForStatement[init.declarations.0.id.name="seed"]:has(${ASSERTION})`,
+    'These seeds ignore TEST_SEED. Use `seeds` of testing/jest/seed.ts.',
+  ),
 ];
 
 // These limits only catch what has clearly outgrown its concept. Most files are below 300 lines.

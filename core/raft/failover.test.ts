@@ -1,12 +1,13 @@
 import { nodeId } from './index.js';
 import { Cluster } from './testing/cluster.js';
+import { seeds } from '#testing/jest/seed.js';
 import { upTo } from '#testing/jest/size.js';
 
 const three = (seed = 1): Cluster => new Cluster({ seed, latencyMs: [0.2, 2], diskMs: [0.5, 4] });
 
 describe('failover of a whole cluster', () => {
   test('R17 one of three is down: the others elect', () => {
-    for (let seed = 1; seed <= upTo(50); seed++) {
+    for (const seed of seeds(upTo(50))) {
       const cluster = three(seed);
       cluster.crash(1 + (seed % 3));
       expect(cluster.runUntil(() => cluster.leader !== null, 10_000)).toBe(true);
@@ -94,7 +95,7 @@ describe('failover of a whole cluster', () => {
 
   test('a dead leader with a lost connection is replaced within 200 ms, by seed', () => {
     const outages: number[] = [];
-    for (let seed = 1; seed <= 200; seed++) {
+    for (const seed of seeds(200)) {
       const cluster = three(seed);
       const dead = cluster.electLeader();
       cluster.run(530);
@@ -113,7 +114,7 @@ describe('failover of a whole cluster', () => {
   test.each([0, 1, 5])(
     'two followers that lose the leader %i ms apart need one term and no pause, whichever log is longer',
     (apartMs) => {
-      for (let seed = 1; seed <= upTo(30); seed++) {
+      for (const seed of seeds(upTo(30))) {
         const config = { adaptive: true };
         const cluster = new Cluster({ seed, config, latencyMs: [1, 1], diskMs: [1, 1] });
         const dead = cluster.electLeader();
@@ -177,7 +178,7 @@ describe('failover of a whole cluster', () => {
   });
 
   test('rule 40: leadership is handed over within a few round trips, by seed', () => {
-    for (let seed = 1; seed <= upTo(50); seed++) {
+    for (const seed of seeds(upTo(50))) {
       const cluster = three(seed);
       const leader = cluster.electLeader();
       cluster.run(500);
@@ -186,6 +187,8 @@ describe('failover of a whole cluster', () => {
       expect(cluster.runUntil(() => cluster.leader !== leader && cluster.leader !== null, 60)).toBe(
         true,
       );
+      // The third node's vote can elect the new leader before the old one hears of it.
+      cluster.run(10);
       expect(cluster.happened.get('transfer-ended')).toBe(1);
     }
   });

@@ -1,6 +1,7 @@
 import { term } from './index.js';
 import { Cluster } from './testing/cluster.js';
 import { at, members, Solo } from './testing/solo.js';
+import { seeds } from '#testing/jest/seed.js';
 import { upTo } from '#testing/jest/size.js';
 
 const sentTypes = (node: Solo): string[] =>
@@ -114,7 +115,7 @@ describe('paper, 5.1 and 5.2: terms and leader election', () => {
 
   test('R13 R24 many seeded cold starts all elect one leader', () => {
     const slow: number[] = [];
-    for (let seed = 1; seed <= upTo(1000); seed++) {
+    for (const seed of seeds(upTo(1000))) {
       const nodes = seed % 2 === 0 ? [1, 2, 3] : [1, 2, 3, 4, 5];
       const cluster = new Cluster({ nodes, seed, latencyMs: [0.2, 10], diskMs: [0.2, 10] });
       const elected = cluster.runUntil(() => cluster.leader !== null, 10_000);

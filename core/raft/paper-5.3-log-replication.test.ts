@@ -1,6 +1,7 @@
 import { logIndex, nodeId } from './index.js';
 import { Cluster } from './testing/cluster.js';
 import { configOf } from './testing/solo.js';
+import { seeds } from '#testing/jest/seed.js';
 import { upTo } from '#testing/jest/size.js';
 
 /** Figure 7: logs that a leader of term 8 may find; a to f. */
@@ -98,7 +99,7 @@ describe('paper, 5.3: log replication', () => {
   });
 
   test('R30 followers learn of a commit within two heartbeats, though messages are lost', () => {
-    for (let seed = 1; seed <= upTo(50); seed++) {
+    for (const seed of seeds(upTo(50))) {
       const cluster = new Cluster({ config: PATIENT, seed });
       cluster.step(1, { type: 'campaign' });
       cluster.run(100);

@@ -1,6 +1,7 @@
 import { RULES, type Rules } from './index.js';
 import type { Cluster } from './testing/cluster.js';
 import { playFaults } from './testing/random-run.js';
+import { seeds } from '#testing/jest/seed.js';
 import { sized, upTo } from '#testing/jest/size.js';
 
 const SEEDS = sized(100);
@@ -22,7 +23,7 @@ describe('random runs with crashes, partitions, loss, duplication and reordering
   test(`R23 R34 R36 the paper's five properties hold, and all agree in the end (${String(SEEDS)} seeds)`, () => {
     const happened = new Map<string, number>();
     const failures: string[] = [];
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of seeds(SEEDS)) {
       const failure = failureOf(seed, RULES, false, (cluster) => {
         for (const [what, times] of cluster.happened) {
           happened.set(what, (happened.get(what) ?? 0) + times);
@@ -38,7 +39,7 @@ describe('random runs with crashes, partitions, loss, duplication and reordering
   });
 
   test('a machine that is dumped as JSON and loaded before each step goes the same way', () => {
-    for (let seed = 1; seed <= upTo(5); seed++) {
+    for (const seed of seeds(upTo(5))) {
       const play = (reload: boolean): string[] => {
         const lines: string[] = [];
         playFaults({ seed, reload, actions: 40, trace: (line) => lines.push(line) });

@@ -5,6 +5,7 @@ import { entryText } from '../raft/testing/entry-text.js';
 import { commands, StorageHarness, type RecoveredWithLines } from '#simulator/cluster/index.js';
 import { RULES } from './rules.js';
 import type { StorageEvent } from './types.js';
+import { seeds } from '#testing/jest/seed.js';
 import { sized, upTo } from '#testing/jest/size.js';
 
 type Action =
@@ -254,7 +255,7 @@ test.each([
     fc.property(fc.nat(), scripts, (seed, script) => {
       play(seed, script, rules);
     }),
-    { numRuns: 1_000, seed: 1, endOnFailure: true },
+    { numRuns: 1_000, endOnFailure: true },
   );
 
   expect(details.failed).toBe(true);
@@ -273,7 +274,7 @@ test('a conflict that is cut but not synced away can look like damage: hence the
   ];
   const refusals = (rules: typeof RULES): number => {
     let count = 0;
-    for (let seed = 0; seed < upTo(200); seed++) {
+    for (const seed of seeds(upTo(200))) {
       try {
         play(seed, script, rules);
       } catch (error) {

@@ -1,3 +1,4 @@
+import { seeds } from '#testing/jest/seed.js';
 import { sized } from '#testing/jest/size.js';
 import { runArchive } from './run.js';
 
@@ -5,7 +6,7 @@ import { runArchive } from './run.js';
 const SEEDS = sized(40);
 
 test('a restore returns the exact state of its moment, or refuses', () => {
-  for (let seed = 1; seed <= SEEDS; seed++) expect(runArchive(seed, () => undefined)).toBeNull();
+  for (const seed of seeds(SEEDS)) expect(runArchive(seed, () => undefined)).toBeNull();
 });
 
 test('the same seed gives the same run', () => {

@@ -1,8 +1,9 @@
+import { SEED } from '#testing/jest/seed.js';
 import { EventQueue } from './event-queue.js';
 import { Random } from './random.js';
 
 test('returns events by time, and events with the same time in the order of scheduling', () => {
-  const random = new Random(3);
+  const random = new Random(SEED);
   const eventQueue = new EventQueue<number>();
   const expected: { time: number; event: number }[] = [];
   for (let event = 0; event < 2_000; event += 1) {

@@ -1,3 +1,4 @@
+import { seeds } from '#testing/jest/seed.js';
 import { EventQueue } from './event-queue.js';
 import { Network } from './network.js';
 import type { NetworkEvent, Side, NetworkConditions } from './network.js';
@@ -61,7 +62,7 @@ test('a stream keeps its order, whatever the delays', () => {
 
 test('a break loses the last messages in flight, and never one in the middle', () => {
   let lost = 0;
-  for (let seed = 0; seed < 50; seed += 1) {
+  for (const seed of seeds(50)) {
     const pair = new Pair(seed);
     const stream = pair.open();
     for (const n of numbers(20)) pair.network.send(stream, 0, n, pair.now);

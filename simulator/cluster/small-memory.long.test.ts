@@ -1,4 +1,5 @@
 /** Runs with faults on nodes with a few KiB for old versions and for the log, so that every remedy is needed. */
+import { SEED } from '#testing/jest/seed.js';
 import { sized } from '#testing/jest/size.js';
 import { run } from './run.js';
 import { Replica } from './state-machines.js';
@@ -35,7 +36,8 @@ test('writes wait, applying pauses, and no promise of the cluster breaks', () =>
       if (this.raft.commitIndex > appliedIndex) seen.add('pause');
     }
   }
-  for (let seed = 1; seed <= sized(1) || (seen.size < 3 && seed <= 40); seed++) {
+  for (let at = 0; at < sized(1) || (seen.size < 3 && at < 40); at++) {
+    const seed = SEED + at;
     const { failure } = run(seed, {
       nodes: 3,
       fixed: FIXED,

@@ -1,5 +1,6 @@
 import type { Effect, RaftEvent, RaftState } from '#core/raft/index.js';
 import { nodeId, Raft } from '#core/raft/index.js';
+import { SEED } from '#testing/jest/seed.js';
 import { IS_FULL_SIZE } from '#testing/jest/size.js';
 import type { Moment } from './clock.js';
 import { momentTime, timeless, unanswered } from './clock.js';
@@ -9,7 +10,7 @@ import { casesOf } from './testing/sample.js';
 
 /** Deterministic numbers from 0 to `most`. */
 class Numbers {
-  private state = 1;
+  private state = SEED;
   below(most: number): number {
     this.state = (Math.imul(this.state, 1_664_525) + 1_013_904_223) >>> 0;
     return Math.floor((this.state / 2 ** 32) * (most + 1));

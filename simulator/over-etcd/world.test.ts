@@ -1,6 +1,7 @@
 import { ROUTER_RULES } from '#services/proxy/router.js';
 import { etcdWire } from './wire.js';
 import { EVENTS, runOverEtcd, type WorldEvent } from './world.js';
+import { seeds } from '#testing/jest/seed.js';
 import { sized, upTo } from '#testing/jest/size.js';
 
 /** `npm run simulate -- --over-etcd --seeds N` runs more. */
@@ -8,7 +9,7 @@ const SEEDS = sized(150, upTo(100));
 
 test('in front of etcd, no write and no event is repeated, lost or wrong', () => {
   const seen = new Set<WorldEvent>();
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of seeds(SEEDS)) {
     const violation = runOverEtcd(seed, { wire: etcdWire, note: (event) => void seen.add(event) });
     expect(violation).toBeNull();
   }

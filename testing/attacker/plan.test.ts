@@ -2,6 +2,7 @@ import protobuf from 'protobufjs';
 import { ALL_METHODS } from '#core/api/methods.js';
 import { RequestKind } from '#core/envelope/frames.js';
 import { Random } from '#simulator/cluster/random.js';
+import { seeds } from '../jest/seed.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
 import { jsonOf } from './inputs/http.js';
 import { encode } from './inputs/message.js';
@@ -29,7 +30,7 @@ test('each kind of frame is a target', () => {
   );
 });
 
-test.each([1, 2, 3])(
+test.each(seeds(3))(
   'with seed %i, the first 60 cells flood each frame without a payload',
   (seed) => {
     const first = interleave(planCells(schema, new Random(seed)))

@@ -1,4 +1,5 @@
 /** The comparison itself: equal systems have no differences, and a planted bug is found and cut down. */
+import { seeds } from '../jest/seed.js';
 import { needsEtcd, ownEtcd } from '../end-to-end/etcd-fixture.js';
 import { afterTest } from '../end-to-end/fixture.js';
 import { compare, shrink, type Difference } from './difference.js';
@@ -12,7 +13,7 @@ describe('the comparison', () =>
   needsEtcd('two members of etcd', () => {
     test('give the same answers', async () => {
       const systems = await startPair();
-      for (let seed = 1; seed <= PROGRAMS; seed += 1) {
+      for (const seed of seeds(PROGRAMS)) {
         expect(await compare(randomProgram(seed), systems)).toBeNull();
       }
     });

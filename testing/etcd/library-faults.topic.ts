@@ -21,6 +21,7 @@ import {
 } from '../end-to-end/etcd-fixture.js';
 import { afterTest, until } from '../end-to-end/fixture.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
+import { SEED } from '../jest/seed.js';
 import { sized } from '../jest/size.js';
 import { leaderAmong, metricsAt } from './metrics.js';
 
@@ -28,7 +29,7 @@ const WRITERS = 40;
 const CALL_MS_MAX = 60_000;
 const TEST_MS_MAX = 1_200_000;
 
-const random = new Random(1);
+const random = new Random(SEED);
 const schema = new Schema(REPOSITORY);
 
 /**

@@ -3,6 +3,7 @@ import { Playground, type Action } from '#simulator/playground/index.js';
 import { findImpossible, type DrawnNode } from '#testing/browser/impossible-pictures.js';
 import { consistentView, findLeader, REPORT_AGE_MS_MAX } from './consistent-view.js';
 import { findCell } from './log-columns.js';
+import { SEED } from '#testing/jest/seed.js';
 import { upTo } from '#testing/jest/size.js';
 
 const STEP_MS = 10;
@@ -78,8 +79,8 @@ const describeEntries = (views: readonly ClusterStatus[]): readonly string[] =>
   );
 
 test.each([
-  [1, 3],
-  [2, 5],
+  [SEED, 3],
+  [SEED + 1, 5],
 ])(
   'reports of different moments give only possible pictures (seed %i, %i nodes)',
   (seed, nodes) => {

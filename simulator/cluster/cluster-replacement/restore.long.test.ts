@@ -1,5 +1,6 @@
 /** One node is restored, and the others join it empty. start-orders.long.test.ts tries each order. */
 import assert from 'node:assert/strict';
+import { seeds } from '#testing/jest/seed.js';
 import { sized } from '#testing/jest/size.js';
 import type { SimulatedNode } from '../node/node.js';
 import { ReplacementWorld } from './world.js';
@@ -73,7 +74,7 @@ test('after the first write, an empty node gives no majority to the restored one
   expect(takesWrites(node(0), node(2))).toBe(false);
 });
 
-test.each(Array.from({ length: sized(4) }, (_, at) => at + 1))(
+test.each(seeds(sized(4)))(
   'the cluster forms although nodes lose their power meanwhile: seed %i',
   (seed) => {
     const { world, node, backup, ...checks } = setUp(seed, seed % 2 === 0 ? 3 : 5);

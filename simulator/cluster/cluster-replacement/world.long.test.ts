@@ -1,8 +1,7 @@
+import { seeds } from '#testing/jest/seed.js';
 import { sized } from '#testing/jest/size.js';
 import { PropertyBroken } from '../invariants/index.js';
 import { REPLACEMENTS, ReplacementWorld } from './world.js';
-
-const seeds = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
 
 describe.each(REPLACEMENTS)('%s behind clients with locks and watches', (how) => {
   test.each(seeds(sized(1)))('seed %i', (seed) => {

@@ -1,4 +1,5 @@
 import type { DiskCompletion, DiskOperation } from '#core/storage/index.js';
+import { seeds } from '#testing/jest/seed.js';
 import { SimulatedDisk } from './disk.js';
 import { Random } from '../random.js';
 
@@ -47,7 +48,7 @@ const made = (path: string, text: string): DiskOperation[] => [
 /** The content of the file after a crash, for each seed. */
 function outcomes(prepare: (rig: Rig) => void, path = 'f'): Set<string | undefined> {
   const found = new Set<string | undefined>();
-  for (let seed = 0; seed < 200; seed++) {
+  for (const seed of seeds(200)) {
     const rig = new Rig(seed);
     prepare(rig);
     rig.disk.crash();

@@ -1,13 +1,15 @@
+import { SEED } from '#testing/jest/seed.js';
 import { sized } from '#testing/jest/size.js';
 import { run } from '../index.js';
 import { COURSES } from './courses.js';
 
-const SEEDS_MAX = 12;
+const SEEDS_MAX = 40;
 
 /** Runs a few seeds, and more until all `events` have happened. Returns those that have not. */
 function findMissing(course: keyof typeof COURSES, events: readonly string[]): readonly string[] {
   let missing = events;
-  for (let seed = 1; seed <= sized(2) || (missing.length > 0 && seed <= SEEDS_MAX); seed++) {
+  for (let at = 0; at < sized(2) || (missing.length > 0 && at < SEEDS_MAX); at++) {
+    const seed = SEED + at;
     const { failure, counters } = run(seed, { ...COURSES[course], heavy: true });
     expect(failure && [`seed ${seed}`, ...failure.lines, failure.reason].join('\n')).toBeNull();
     missing = missing.filter((event) => !counters.counts.has(event));

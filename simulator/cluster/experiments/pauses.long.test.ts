@@ -1,10 +1,11 @@
 /** Pauses cause few elections, and do not make the next failover slow. */
+import { seeds } from '#testing/jest/seed.js';
 import { sized } from '#testing/jest/size.js';
 import { DetectionWorld } from './detection.js';
 import { complaintOfPauses, PAUSE_TRIALS } from './pauses.js';
 
 test.each(PAUSE_TRIALS)('%s', (name) => {
-  for (let seed = 1; seed <= sized(1); seed++)
+  for (const seed of seeds(sized(1)))
     expect([seed, complaintOfPauses(name, seed)]).toEqual([seed, null]);
 });
 

@@ -1,3 +1,4 @@
+import { seeds } from '#testing/jest/seed.js';
 import { around, bridge, isolated, oneWay, parted, ring, type Cut, type Place } from './cuts.js';
 import { Random } from '../random.js';
 
@@ -12,7 +13,7 @@ function reach(nodes: readonly Place[], { links }: Cut): number[][] {
   return nodes.map((a) => nodes.filter((b) => meets(a.number, b.number)).map((b) => b.number));
 }
 
-const SEEDS = Array.from({ length: 40 }, (_, seed) => seed);
+const SEEDS = seeds(40);
 
 test.each([5, 7])('a ring of %i: each reaches a majority, no two the same one', (count) => {
   for (const seed of SEEDS) {

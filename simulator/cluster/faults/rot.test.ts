@@ -1,4 +1,5 @@
 import { term } from '#core/raft/index.js';
+import { seeds } from '#testing/jest/seed.js';
 import { StorageHarness, commands } from '../index.js';
 import { Random } from '../random.js';
 import { drawDamage } from './rot.js';
@@ -18,7 +19,7 @@ function bench(seed: number): StorageHarness {
 
 test('after any damage, a start either refuses or recovers all durable data', () => {
   let refused = 0;
-  for (let seed = 1; seed <= 300; seed += 1) {
+  for (const seed of seeds(300)) {
     const { disk, recover } = withRecovery(seed);
     const damage = drawDamage(new Random(seed), disk.files());
     expect(damage).not.toBeNull();

@@ -1,3 +1,4 @@
+import { SEED } from '#testing/jest/seed.js';
 import { Random } from '../random.js';
 import { isLinearizableByTrial } from './brute-force.js';
 import { checkLinearizable } from './linearizability.js';
@@ -180,7 +181,7 @@ function spoil(random: Random, history: RegisterOperation[]): void {
 }
 
 describe('6,000 small random histories', () => {
-  const random = new Random(20_260);
+  const random = new Random(SEED);
   const cases = Array.from({ length: 6_000 }, () => {
     const history = randomHistory(random, random.integer(1, 7), random.pick([0, 0.1, 0.4]));
     const verdict = isLinearizableByTrial(registerModel, history) ? 'linearizable' : 'illegal';
@@ -251,7 +252,7 @@ function longHistory(random: Random, size: number): RegisterOperation[] {
 }
 
 test('200 operations of five callers on a key are decided without a search that explodes', () => {
-  const random = new Random(7);
+  const random = new Random(SEED);
   for (let i = 0; i < 50; i += 1) {
     const history = longHistory(random, 200);
     const verdict = checkLinearizable(registerModel, history);

@@ -29,7 +29,7 @@ async function readOneByOne(client: Relevo, key: string, from: number, to: numbe
 async function writeHistory({ connect }: Backend): Promise<void> {
   const client = await connect();
   const action = fc.record({ key: fc.constantFrom('a', 'b'), isPut: fc.boolean() });
-  for (const [at, { key, isPut }] of fc.sample(action, { numRuns: 60, seed: 42 }).entries()) {
+  for (const [at, { key, isPut }] of fc.sample(action, 60).entries()) {
     if (isPut) await client.put(key, `value ${at}`);
     else await client.delete(key);
   }

@@ -2,12 +2,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { RelevoClient } from '#services/client/index.js';
 import { Random } from '#simulator/cluster/random.js';
+import { seeds } from '../../jest/seed.js';
 import { IS_FULL_SIZE, sized } from '../../jest/size.js';
 import { afterTest, leaderOf, ownCluster, relevo, type Fixture } from '../fixture.js';
 import { ArchiveBench } from './archive-bench.js';
 import { RandomHistory, readModel, type Model } from './random-history.js';
 
-const SEEDS = Array.from({ length: sized(1) }, (_, index) => index + 1);
+const SEEDS = seeds(sized(1));
 const STEPS = IS_FULL_SIZE ? 40 : 20;
 
 /** Runs commands in this process, and can kill the leader while one of their transactions is in flight. */

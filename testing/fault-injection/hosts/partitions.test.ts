@@ -1,10 +1,11 @@
 import { Random } from '#simulator/cluster/random.js';
+import { seeds } from '../../jest/seed.js';
 import { planHosts } from './hosts.js';
 import { partition, SHAPES, shapesFor, type Partition, type Shape } from './partitions.js';
 
 const HOSTS = planHosts({ nodes: 5, proxies: 2, clients: 4 });
 const NODES = HOSTS.filter(({ role }) => role === 'node').map(({ name }) => name);
-const SEEDS = Array.from({ length: 50 }, (_, seed) => seed);
+const SEEDS = seeds(50);
 
 function shaped(shape: Shape, seed: number, leader: string | null = 'bob'): Partition {
   return partition(shape, HOSTS, leader, new Random(seed));

@@ -200,3 +200,27 @@ test('a range that is sent as a write omits its pairs for a connection with many
   leader.unreadBytes = 2 ** 25;
   expect(leader.ask(write, range).pairsOmitted).toBe(true);
 });
+
+test('a session with a predictable id ends when authentication is enabled', () => {
+  const leader = new LoneLeader();
+  const request = { ...put(leader.open(PROXY), 1, 'a'), ...PROXY, ...ADA };
+  leader.addUsers('ada');
+  expect(leader.ask(write, request).code).toBe('session-expired');
+});
+
+test('only the writes of its owner keep a session alive', () => {
+  const leader = leaderWithUsers();
+  const session = leader.open(ADA);
+  const { sessions } = leader.duties;
+  sessions.poll(leader.store, 0);
+  leader.ask(write, { ...put(session, 1, 'a'), ...EVE });
+  expect(sessions.leftMs(session, 0)).toBe(60_000);
+  leader.ask(write, { ...put(session, 1, 'a'), ...ADA });
+  expect(sessions.leftMs(session, 0)).toBeGreaterThan(60_000);
+});
+
+test('a login without a name or without authentication is refused before its password is checked', () => {
+  const logIn = (name: string) => encodeRequest('Authenticate', { name, password: 'p' });
+  expect(leaderWithUsers().ask(RequestKind.login, logIn('')).code).toBe('login-failed');
+  expect(new LoneLeader().ask(RequestKind.login, logIn('ada')).code).toBe('auth-disabled');
+});

@@ -5,7 +5,7 @@ import { decode } from '#core/protobuf/index.js';
 import { emptyRequest, RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
 import { AlarmAction, AlarmType, ChangeMemberResponse } from '#proto/generated/messages.js';
 import { encodeRequest } from '#services/client/session/encoded-request.js';
-import { SEED } from '#testing/jest/seed.js';
+import { seeds } from '#testing/jest/seed.js';
 import { sized } from '#testing/jest/size.js';
 import { ApiClient, encoded, type Script } from './etcd-api/client.js';
 import { quietPlan } from './experiments/availability.js';
@@ -143,7 +143,7 @@ test('an addition whose answer is lost with its leader happens once, and keeps i
   expect(members?.filter(({ learner }) => learner)).toMatchObject([{ address: 'dee:1' }]);
 });
 
-test.each(Array.from({ length: sized(4, 2) }, (_, at) => SEED + at))(
+test.each(seeds(sized(4, 2)))(
   'with users, voters are replaced through the proxies while each change loses a leader (seed %i)',
   (seed) => {
     cluster = new Cluster(seed, { spares: 2, proxies: 2, hasUsers: true, maintainers: 0 });
@@ -292,4 +292,20 @@ test('a transfer fails if its target is silent, and one to any voter tries the n
   // Writes wait during an attempt, so the copies must share one.
   expect(cluster.now - startedAt).toBeLessThan(2 * cluster.plan.electionTimeoutMsMin);
   expect(leader.replica?.raft.leader).toBe(healthy.id);
+});
+
+test('a change is refused if its user loses the role root while it waits for another change', () => {
+  const users = ['root', 'eve'].flatMap((user) => [
+    encodeRequest('UserAdd', { name: user, options: { noPassword: true } }),
+    encodeRequest('UserGrantRole', { user, role: 'root' }),
+  ]);
+  cluster.send(...users, encodeRequest('AuthEnable', {}));
+  const requests = [
+    encodeRequest('UserRevokeRole', { name: 'eve', role: 'root' }),
+    ...[8, 9].map((id) =>
+      encodeRequest('ChangeMember', { action: 'add', id, address: `own:${id}` }),
+    ),
+  ].map((request, at) => ({ ...request, caller: { certificate: at < 2 ? 'root' : 'eve' } }));
+  expect(codesOf(...requests)).toEqual(['ok', 'ok', 'permission-denied']);
+  expect(cluster.membership.learners).toEqual([8]);
 });

@@ -84,6 +84,7 @@ class Node {
   readonly replica: Replica;
   /** All that it has written. */
   readonly written: DiskRequest[] = [];
+  readonly reports: unknown[] = [];
   readonly audited: unknown[] = [];
   readonly #operators: Operators;
   readonly #replies: Reply[] = [];
@@ -116,7 +117,7 @@ class Node {
           publish: () => undefined,
         },
         digest,
-        report: () => undefined,
+        report: (report) => this.reports.push(report),
       },
     );
     this.#operators = new Operators(
@@ -323,6 +324,19 @@ describe('while the log enables authentication and the state does not', () => {
     node.served([{ kind: RequestKind.openSession }]);
     expect(node.replica.pendingProposals).toBe(0);
   });
+});
+
+test('the event of a write names its key only without users', () => {
+  const showsKey = [undefined, ENABLE].map((text) => {
+    const node = healthy()
+      .follow(21, 21, authText('add-user', 'root'))
+      .follow(22, 22, authText('grant-role', 'root', 'root'))
+      .follow(23, 23, text);
+    // After a burst of entries, a node reports only summaries for some time.
+    node.wait(30_000).follow(24, 24, '"put":{"key":"secret","value":"v"}');
+    return JSON.stringify(node.reports).includes('secret');
+  });
+  expect(showsKey).toEqual([true, false]);
 });
 
 describe.each([...FOR_ROOT, 'observe', 'inflict'])(

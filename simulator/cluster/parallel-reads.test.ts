@@ -1,9 +1,9 @@
 /**
  * Each condition of a parallel read is needed: without it, one of these scenarios returns an overwritten value.
  *
- * Three conditions have no scenario, because other code implies them. The origins are equal, because a proxy serves
- * only one (cluster-identity.ts). The nodes differ, and the follower is a voter, because a leader or a learner gives no
- * evidence with a value. services/proxy/requests/parallel-reads.test.ts tests them with invented evidence.
+ * Two conditions have no scenario, because other code implies them. The origins are equal, because a proxy serves only
+ * one (cluster-identity.ts). The nodes differ, because a leader gives no evidence with a value.
+ * services/proxy/requests/parallel-reads.test.ts tests both with invented evidence.
  */
 import { Outcome, type ReadEvidence, type Reply } from '#core/envelope/frames.js';
 import { decode } from '#core/protobuf/index.js';
@@ -115,6 +115,18 @@ describe.each([
     },
   },
   {
+    name: 'the follower has become a learner, and the other two voters have elected a leader',
+    planted: assuming(() => ({ voters: [1, 2, 3] })),
+    play: (cluster: ScriptedCluster): void => {
+      addVoter(cluster, 1, 4);
+      cluster.changeMembers(1, 'remove', 2);
+      cluster.changeMembers(1, 'add-learner', 2);
+      cluster.isolate(1, 2);
+      cluster.elect(3);
+      put(cluster, 'new');
+    },
+  },
+  {
     name: 'a new leader does not know yet that the last write is committed',
     planted: worldRules({ core: { mayAnswerReads: () => true } }),
     play: (cluster: ScriptedCluster): void => {
@@ -150,6 +162,12 @@ describe.each([
   test('planted: without the condition, the read is stale', () => {
     expect(readAfterScenario(new ScriptedCluster(planted))).toBe('old');
   });
+});
+
+test('only a leader has a commit index for reads', () => {
+  const cluster = new ScriptedCluster();
+  const indexes = [1, 2].map((id) => cluster.node(id).raft.readIndex);
+  expect(indexes).toEqual([cluster.node(1).raft.commitIndex, null]);
 });
 
 test('the followers answer in turn without a message between nodes, and the leader counts no read', () => {

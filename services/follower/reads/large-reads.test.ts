@@ -3,7 +3,15 @@ import { storeFrom } from '#core/kv/testing/driver.js';
 import { encodeCommand, Store } from '#core/kv/index.js';
 import { nodeId } from '#core/raft/index.js';
 import { encodeRequest } from '#services/client/session/encoded-request.js';
-import { emptyRequest, Outcome, RequestKind, type Reply } from '#core/envelope/frames.js';
+import {
+  emptyRequest,
+  Outcome,
+  RequestKind,
+  type Reply,
+  type Request,
+} from '#core/envelope/frames.js';
+import { encode } from '#core/protobuf/index.js';
+import { Position } from '#proto/generated/messages.js';
 import type { Ports } from '#services/node/ports.js';
 import type { ReplicaConfig } from '#services/node/replica-config.js';
 import { ReplicaCounters } from '#services/node/replica-counters.js';
@@ -33,7 +41,7 @@ class Bench {
   readonly handler: RequestHandler;
   readonly #context: RequestContext;
 
-  constructor(store: Store) {
+  constructor(store: Store, context: Partial<RequestContext> = {}) {
     const ports: Ports = {
       digest,
       disk: { submit: () => undefined },
@@ -70,6 +78,7 @@ class Bench {
       unapplied: 0,
       stopping: false,
       failure: null,
+      ...context,
     };
   }
 
@@ -84,9 +93,9 @@ class Bench {
     this.#handle({ ...emptyRequest(id, kind), ...range, kind, credit });
   }
 
-  askInParallel(key: string): Reply | undefined {
-    const range = encodeRequest('Range', { key });
-    this.#handle({ ...emptyRequest(1, range.kind), ...range, takesEvidence: true });
+  askInParallel(more: Partial<Request> = {}): Reply | undefined {
+    const range = encodeRequest('Range', { key: 'k' });
+    this.#handle({ ...emptyRequest(1, range.kind), ...range, takesEvidence: true, ...more });
     this.settle(0);
     return this.turns.pop()?.[0];
   }
@@ -172,7 +181,23 @@ test('a restored state proves no parallel read before its first epoch has begun'
   const indexOf = (head: object): number | undefined => {
     const state = { revision: 3, compacted: 3, keys: 0, sessions: 0, members: 0, ...head };
     const store = storeFrom([JSON.stringify({ state })], 5);
-    return new Bench(store).askInParallel('k')?.evidence?.index;
+    return new Bench(store).askInParallel()?.evidence?.index;
   };
   expect([indexOf({}), indexOf({ source: 'restored' })]).toEqual([5, 0]);
+});
+
+test.each<[string, Partial<RequestContext>, Partial<Request>]>([
+  ['at a leader', { role: 'leader' }, {}],
+  ['in an incomplete state', { completeness: { reason: 'it joins', knowsRights: false } }, {}],
+  ['of a newer revision', {}, { minRevision: 9 }],
+  [
+    'that continues a long range',
+    {},
+    { position: encode(Position, { revision: 1, nextKey: 'k', messages: 1 }) },
+  ],
+  ['without the flag', {}, { takesEvidence: undefined }],
+])('a parallel read %s waits for ReadIndex', (_, context, request) => {
+  const bench = new Bench(new Store(), context);
+  expect(bench.askInParallel(request)).toBeUndefined();
+  expect(bench.handler.reads.closeBatch()).not.toBeNull();
 });

@@ -62,6 +62,22 @@ test.each<[string, (bench: Bench) => void]>([
   expect(bench.takeSent(2)).toMatchObject([READ_INDEX]);
 });
 
+test('a late reply of another node with the id of the ping confirms nothing', () => {
+  const bench = withHeldReply();
+  bench.sent.set(3, bench.takeSent(1));
+  bench.answerWithEvidence(3);
+  expect(bench.takeAnswers(CLIENT)).toEqual([]);
+});
+
+test('the reply to a ping confirms only the reads of that ping', () => {
+  const bench = withHeldReply();
+  bench.takeSent(1);
+  bench.request(CLIENT, range(2));
+  bench.answerWithEvidence(3);
+  bench.answerWithEvidence(1);
+  expect(bench.takeAnswers(CLIENT)).toMatchObject([{ id: 2 }]);
+});
+
 test('a read with little time keeps half of it for ReadIndex', () => {
   const bench = withHeldReply({ ...range(1), timeoutMs: 20 });
   bench.pass(10);

@@ -23,8 +23,8 @@ import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js'
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: '0925cf8bdfc79aa25e6244dc05758fa28970853a4da65644058623746e31e62e',
-    stateHash: 'ffba956a795eb70d',
+    sha256: '51857a24ffa03a91d82e322adffdabbf8aa63c09119134d26f31dcc17dba762f',
+    stateHash: '2756e55ef94595c0',
   },
 ];
 

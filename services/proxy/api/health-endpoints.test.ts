@@ -31,3 +31,18 @@ test.each<[Probe, string]>([
     text: `{"health":"false","reason":"${reason}"}\n`,
   });
 });
+
+test.each([
+  ['CORRUPT', false],
+  ['NOSPACE', true],
+])('with the alarm %s, the cluster is alive, and ready: %s', (alarm, isReady) => {
+  const probe: Probe = { type: 'answered', alarms: [alarm] };
+  const passes = (path: string) =>
+    renderChecks(findChecks(path, []) ?? [], new Map([['serializable', probe]]), false).isHealthy;
+  expect(['/livez', '/readyz', '/readyz/data_corruption'].map(passes)).toEqual([
+    true,
+    isReady,
+    isReady,
+  ]);
+  expect(renderHealth(probe, [alarm]).isHealthy).toBe(true);
+});

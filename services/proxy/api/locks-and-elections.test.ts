@@ -1,4 +1,6 @@
+import { encode } from '#core/protobuf/index.js';
 import {
+  EventType,
   LeaderRequest,
   LeaderResponse,
   LeaseGrantResponse,
@@ -90,4 +92,37 @@ test('an observer gets each value of the leader once, also if it reads again aft
   compact();
   call.respond(RangeResponse, leader('second', 8));
   expect(call.responses(LeaderResponse).map(({ kv }) => kv?.value)).toEqual(['first', 'second']);
+});
+
+test('an observer follows the first candidate until its key is deleted, as fast as its client reads', () => {
+  const call = openCall('Observe');
+  const notify = (id: number, ...events: object[]): void =>
+    call.machine.handle({ type: 'message', id, payload: encode(WatchResponse, { events }) }, 0);
+  const put = (key: string, modRevision: number) => ({ kv: { key, modRevision } });
+  const observed = () => call.responses(LeaderResponse).map(({ kv }) => kv?.modRevision);
+  call.request(LeaderRequest, { name: 'a' });
+  call.respond(RangeResponse, { header: { revision: 9 } });
+  notify(2);
+  call.hasRoom = false;
+  notify(2, put('a/1', 10), put('a/2', 11), put('a/1', 12));
+  expect(observed()).toEqual([10]);
+  call.hasRoom = true;
+  call.tell('drained');
+  // This is a late message of the cancelled watch.
+  notify(2, put('a/1', 13));
+  notify(5, put('a/1', 13), { ...put('a/1', 14), type: EventType.DELETE });
+  expect([observed(), call.startRevisions]).toEqual([
+    [10, 12, 13],
+    [10, 13],
+  ]);
+  expect(call.watches).toEqual(['watch 2', 'taken 2', 'cancel 2', 'watch 5', 'cancel 5']);
+  expect(call.sent.map(({ method }) => method)).toEqual(['Range', 'Range']);
+});
+
+test('a candidate keeps the place of an earlier call with the same lease', () => {
+  const call = lock(7);
+  call.respond(TxnResponse, { succeeded: false });
+  call.respond(RangeResponse, { kvs: [{ lease: 7, createRevision: 3 }] });
+  call.respond(TxnResponse, { header: { revision: 9 }, succeeded: true });
+  expect(call.sent.at(-1)?.request).toMatchObject({ maxCreateRevision: 3 });
 });

@@ -15,6 +15,8 @@ export class RecordedCall implements CallPorts {
   readonly startRevisions: number[] = [];
   /** For each of these watches, the revision at which it resumes, or 0 if it is new. */
   readonly resumeRevisions: number[] = [];
+  /** For each of these watches, the revision that the back end must have, or 0. */
+  readonly seenRevisions: number[] = [];
   /** How the call has ended: null for success, and undefined while it is open. */
   ended: Failure | null | undefined;
   hasRoom = true;
@@ -72,6 +74,7 @@ export class RecordedCall implements CallPorts {
   watch(id: number, request: Uint8Array, position?: Uint8Array): void {
     this.watches.push(`watch ${id}`);
     this.resumeRevisions.push(position ? decode(Position, position).revision : 0);
+    this.seenRevisions.push(position ? decode(Position, position).seenRevision : 0);
     this.startRevisions.push(decode(WatchRequest, request).createRequest?.startRevision ?? 0);
   }
 

@@ -339,3 +339,50 @@ test.each([
   expect(call.ended?.code).toBe(endsStream ? 'watch-interrupted' : undefined);
   expect(responses().some(({ canceled }) => canceled)).toBe(!endsStream);
 });
+
+test('the back end must have the revision before a watch only if this proxy has seen that revision', () => {
+  const { call, create } = openStream();
+  for (const startRevision of [0, 1, 51, 52]) create({ startRevision });
+  expect(call.seenRevisions).toEqual([0, 0, 50, 0]);
+});
+
+test.each([true, false])(
+  'a watch of a replaced cluster is compacted, and keeps its id until it is cancelled; created: %s',
+  (isCreated) => {
+    const { call, create, update, responses } = openStream();
+    create({ watchId: 7, key: 'a', rangeEnd: 'b' });
+    if (isCreated) update(1, 50);
+    call.fail(1, 'cluster-replaced');
+    for (const id of [2, 3]) {
+      create({ watchId: 7 });
+      update(id, 50);
+      if (id === 2) call.request(WatchRequest, { cancelRequest: { watchId: 7 } });
+    }
+    expect(responses()).toMatchObject([
+      { watchId: 7, created: true },
+      { watchId: 7, canceled: true, compactRevision: 50 },
+      { watchId: -1, canceled: true },
+      { watchId: 7, canceled: true, compactRevision: 0 },
+      { watchId: 7, created: true },
+    ]);
+  },
+);
+
+test('a token that etcd no longer accepts ends the stream, which then ignores its client', () => {
+  const { call, create } = streamWith(1, { progressNotify: true });
+  call.respond(WatchResponse, { canceled: true, cancelReason: 'invalid auth token' }, 1);
+  create();
+  expect(call.ended?.code).toBe('watch-interrupted');
+  expect([call.startRevisions.length, call.machine.deadline]).toEqual([1, Infinity]);
+});
+
+test("etcd's progress reaches only watches that want it", () => {
+  const { proxy, call, create, update, events, wait, sent } = streamWith(1);
+  create({ progressNotify: true });
+  update(2, 50);
+  for (const id of [1, 2]) events(id, 60, [], { isResponse: true });
+  events(2, 61, [61], { isResponse: true, newestRevision: 61 });
+  expect([sent(), proxy.memory.bytes]).toEqual([['1 @60:', '1 @61: 61'], 0]);
+  for (const ms of [5_000, 5_000]) wait(ms);
+  expect(call.watches.filter((each) => each.startsWith('progress'))).toEqual(['progress 2']);
+});

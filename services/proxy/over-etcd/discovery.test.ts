@@ -46,3 +46,8 @@ test('a new member at the address of a removed one is dialled', () => {
     dial: ['e2:2379'],
   });
 });
+
+test('of two connections to a member, the one that works stays', () => {
+  const connections = [at(1, 'down', 1), at(2, 'up', 1, 'alias:1')];
+  expect(planConnections(connections, listed(1)).close).toEqual([1]);
+});

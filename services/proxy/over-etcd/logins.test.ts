@@ -1,5 +1,5 @@
 import { WAITING_MAX } from '#core/admission/password-queue.js';
-import { AuthenticateRequest } from '#proto/generated/messages.js';
+import { AuthenticateRequest, AuthenticateResponse } from '#proto/generated/messages.js';
 import { RecordedCall } from '../testing/recorded-call.js';
 import { LoginCall, LoginThrottle } from './logins.js';
 
@@ -49,4 +49,18 @@ test('if too many logins wait, one is refused', () => {
   const { logIn } = logins();
   const calls = Array.from({ length: 16 + WAITING_MAX + 1 }, () => logIn());
   expect(calls.flatMap(({ ended }) => ended?.code ?? [])).toEqual(['overloaded']);
+});
+
+test("a client that still waits gets etcd's answer, and the next login gets its turn", () => {
+  const { logIn } = logins();
+  const [served, cancelled] = [logIn('ada'), logIn('bob')];
+  const others = Array.from({ length: 16 }, (_, at) => logIn('eve', `host ${at}`));
+  cancelled.tell('cancelled');
+  for (const call of [served, cancelled]) call.respond(AuthenticateResponse, { token: 't' });
+  expect([served.responses(AuthenticateResponse), served.ended]).toMatchObject([
+    [{ token: 't' }],
+    null,
+  ]);
+  expect([cancelled.written, cancelled.ended?.code]).toEqual([[], 'cancelled']);
+  expect(others.flatMap(({ sent }) => sent)).toHaveLength(16);
 });

@@ -81,3 +81,16 @@ test('a client with too many sessions loses only its own, and the removal of idl
   table.removeIdle(1_001);
   expect(pool.bytes).toBe(0);
 });
+
+test('a reply is kept and counted until its client confirms it, or closes the session', () => {
+  const { pool, table, executions, send } = openSession();
+  const [first = 0, second = 0, third] = [1, 1, 2].map((lowestAwaited, at) => {
+    send({ sequence: at + 1, lowestAwaited });
+    executions[at]?.({ ...OK, payload: new Uint8Array(500) });
+    return pool.bytes;
+  });
+  send({ sequence: 2 });
+  expect([second - first > 500, third, executions.length]).toEqual([true, second, 3]);
+  table.close(1, 'ada');
+  expect(pool.bytes).toBe(0);
+});

@@ -248,3 +248,22 @@ test('a watch does not get the rights of an equal watch from the same address', 
   put('a', 1);
   expect(new Set(run(1).map(({ id }) => id))).toEqual(new Set([permitted]));
 });
+
+test('an idle watch gets a new position by itself, so that it can resume after a compaction', () => {
+  const { run, watch, take, put } = start();
+  const id = watch('idle');
+  take(1);
+  put('other', 1);
+  expect(run(300, 5)).toMatchObject([{ id, more: true }]);
+});
+
+test('a burst of events reaches all watches through a small pool, and cancelled watches leave nothing', () => {
+  const { pool, member, proxy, run, watch, take, put } = start(MB);
+  const ids = Array.from({ length: 40 }, (_, at) => watch(`key${at % 20}`));
+  take(40);
+  for (let at = 0; at < 20; at++) put(`key${at}`, 100_000);
+  expect(take(40).filter(({ payload }) => payload.length < 100_000)).toEqual([]);
+  for (const id of ids) proxy.cancel(id);
+  run(1);
+  expect([pool.bytes, member.streams.size]).toEqual([0, 0]);
+});

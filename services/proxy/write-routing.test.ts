@@ -139,3 +139,33 @@ describe('if the proxy cannot reach the leader', () => {
 });
 
 const openSession = { kind: RequestKind.openSession, session: 0 };
+
+test('a candidate in a newer term does not take the writes from the leader', () => {
+  const bench = threeNodes();
+  bench.state(3, { term: 5, leader: 0 });
+  bench.request(CLIENT, write(1));
+  expect(count(bench, 1)).toBe(1);
+});
+
+test('a leader that throttles keeps the writes while it answers pings', () => {
+  const bench = threeNodes();
+  bench.state(1, { role: NodeRole.leader, leader: 1, isThrottling: true });
+  bench.request(CLIENT, write(1));
+  bench.takeSent(1);
+  for (let step = 0; step < 50; step++) {
+    bench.passWithHeartbeats(100);
+    bench.answerAll(1);
+  }
+  expect([count(bench, 2), count(bench, 3)]).toEqual([0, 0]);
+});
+
+test('stalled writes move by a timer, and return when the leader has a new connection', () => {
+  const bench = threeNodes({ nodeSilenceMs: 60_000 });
+  bench.request(CLIENT, write(1));
+  bench.pass(1_600);
+  expect([count(bench, 1), count(bench, 2)]).toEqual([1, 1]);
+  bench.connect(1);
+  bench.elect(1);
+  bench.request(CLIENT, write(2));
+  expect(count(bench, 1)).toBe(1);
+});

@@ -124,3 +124,25 @@ test('a proxy that stops closes its session after the last answer', () => {
   answer(inFlight);
   expect(bench.takeSent(1)).toMatchObject([{ kind: RequestKind.closeSession, session: 70 }]);
 });
+
+test('a session that is in use stays, and needs no keep-alives', () => {
+  bench.request(CLIENT, put(1));
+  answer(open(70)[0]);
+  for (let sequence = 2; sequence < 6; sequence++) {
+    bench.passWithHeartbeats(15_000);
+    bench.request(CLIENT, put(sequence));
+    expect(bench.sent.get(1)).toMatchObject([{ session: 70, sequence }]);
+    bench.answerAll(1);
+  }
+});
+
+test('an answer in an old session frees no number of the new one', () => {
+  bench.request(CLIENT, put(1), put(2));
+  const [first, second] = open(70);
+  answer(second);
+  answer(first, EXPIRED);
+  bench.request(CLIENT, put(3));
+  answer(open(71)[0]);
+  bench.request(CLIENT, put(4));
+  expect(bench.takeSent(1)).toMatchObject([{ session: 71, sequence: 3, lowestAwaited: 2 }]);
+});

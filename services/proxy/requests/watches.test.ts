@@ -1,5 +1,6 @@
 import { divideMemory } from '#core/memory/budget.js';
 import { Outcome, RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
+import type { TrackedNode } from '../health.js';
 import { CLIENT, OTHER_CLIENT, Bench, read, reply, threeNodes } from '../testing/bench.js';
 
 const watch = (id: number, change: Partial<Request> = {}): Request =>
@@ -218,4 +219,17 @@ test('the long position of a watch counts toward the memory while the watch has 
   const results = bench.takeAnswers(CLIENT).filter(({ more }) => !more);
   expect(results).toMatchObject([{ id: 6, code: 'overloaded' }]);
   expect(bench.takeSent(1)).toMatchObject([{ kind: RequestKind.cancel }]);
+});
+
+test('a node owes an answer to a new watch, but not to a running one', () => {
+  const bench = threeNodes();
+  const waitingSince = () => (bench.router.nodes[1] as TrackedNode).requests.readsWaitingSince;
+  bench.handle({ type: 'node-lost', node: 3 });
+  const { id } = begun(bench);
+  expect(waitingSince()).toBe(Infinity);
+  bench.request(CLIENT, watch(2));
+  for (const next of [message(id, 1, 101), reply(id, { number: 2 })]) {
+    bench.handle({ type: 'node-replies', node: 2, replies: [next] });
+    expect(waitingSince()).toBe(bench.now);
+  }
 });

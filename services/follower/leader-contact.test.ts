@@ -48,3 +48,40 @@ test('a follower that lags stays behind until a probe is fast', () => {
   completeProbe(2_210);
   expect(check(2_210)).toBeUndefined();
 });
+
+test('a leader is probed again in a new term and after a failed probe, one probe at a time', () => {
+  const { contact, check, completeProbe } = newFollower();
+  completeProbe(1);
+  expect([contact.follow(LEADER, 1, 2), contact.follow(LEADER, 2, 2)]).toEqual([false, true]);
+  expect([2, 3].map((now) => contact.beginProbe(false, 5, now))).toEqual([true, false]);
+  contact.completeProbe(5, 3);
+  expect([check(3), contact.deadline]).toEqual(['leader-silent', Infinity]);
+  completeProbe(4);
+  expect([53, 54].map((now) => contact.beginProbe(true, 5, now))).toEqual([false, true]);
+  expect([check(55), contact.isSettled]).toEqual([undefined, false]);
+  contact.onProbeFailed(60);
+  expect([check(60), contact.deadline]).toEqual(['leader-silent', 80]);
+});
+
+test('the silence of a leader counts from its election, whatever other nodes send', () => {
+  const { contact, completeProbe } = newFollower();
+  contact.follow(nodeId(3), 2, 5_000);
+  contact.beginProbe(false, 5, 5_000);
+  completeProbe(5_001);
+  contact.onMessage(LEADER, 5_100);
+  const problems = [5_200, 5_201].map((now) => {
+    contact.check(5, now - SILENCE_MS, now);
+    return contact.problem?.code;
+  });
+  expect(problems).toEqual([undefined, 'leader-silent']);
+});
+
+test('a node that leads has no problem, and never probes itself', () => {
+  const { contact, check } = newFollower();
+  contact.follow(null, 2, 1);
+  expect(check(1)).toBe('no-leader');
+  contact.follow(nodeId(1), 2, 2);
+  contact.check(500, 9_000 - SILENCE_MS, 9_000);
+  expect(contact.beginProbe(true, 500, 9_000)).toBe(false);
+  expect([contact.problem, contact.isSettled]).toEqual([null, true]);
+});

@@ -58,6 +58,7 @@ test.each<[string, AnyOperation, Partial<Position>]>([
   ['a total that no store has', RANGE, { count: HUGE }],
   ['more pairs than keys', RANGE, { sent: HUGE }],
   ['no revision', RANGE, { revision: 0 }],
+  ['no message before it', RANGE, { messages: 0 }],
   ['a key before the range', RANGE, { nextKey: 'a' }],
   ['a key after the range', RANGE, { nextKey: 'secret/' }],
   ['a key that the watch does not cover', WATCH, { nextKey: 'secret/' }],
@@ -89,6 +90,7 @@ test.each([
   ['a wiped cluster that is ahead', '1w', '2www', true],
   ['a wiped cluster without writes', '1', '2', true],
   ['older disks', '1www', '1w2', true],
+  ['older disks before their first election', '1www', '1w', true],
   ['older disks that are ahead again', '1www', '1w2www', true],
 ])('a watch or a range moves to %s: from %s to %s, it ends: %s', (_, before, after, ends) => {
   const old = storeAfter(before);

@@ -104,6 +104,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant('crowd' as const) }) },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('large' as const) }) },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('ask' as const), who: fc.nat(9) }) },
+  { weight: 1, arbitrary: fc.record({ do: fc.constant('pause' as const) }) },
   { weight: 5, arbitrary: fc.record({ do: fc.constant('event' as const) }) },
   { weight: 3, arbitrary: fc.record({ do: fc.constant('grant' as const), who: fc.nat(9) }) },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('fail-over' as const) }) },
@@ -130,7 +131,11 @@ test('each watch gets each change once and in order, over slow clients, full con
           for (const { id } of message.reads) clients[id]?.take(message);
         }
       };
-      const event = (): void => deliver(watches.next(store, (now += 1)));
+      const event = (): void => {
+        const messages = watches.next(store, (now += 1));
+        expect(unread > 1 && messages.some(({ result }) => result.changes.length > 0)).toBe(false);
+        deliver(messages);
+      };
       for (const each of steps) {
         switch (each.do) {
           case 'put':
@@ -157,6 +162,9 @@ test('each watch gets each change once and in order, over slow clients, full con
           case 'event':
             event();
             break;
+          case 'pause':
+            now += PROGRESS_EVERY_MS;
+            break;
           case 'grant':
             watches.grant(1, each.who, 1);
             break;
@@ -181,12 +189,15 @@ test('each watch gets each change once and in order, over slow clients, full con
         }
       }
       unread = 0;
+      event();
       for (let more = 0; more < 200; more += 1) {
         // Too short for the periodic message about progress.
         now += 10;
-        event();
+        // Without writes, a node wakes only at the deadline.
+        if (now >= watches.deadline) event();
         clients.forEach((_, id) => watches.grant(1, id, 1));
       }
+      expect(watches.deadline).toBeGreaterThan(now);
       clients.forEach(({ seen, wants, isPartial }, id) => {
         expect(isPartial).toBe(false);
         expect(seen).toEqual(expected(store, wants, first[id] as HistoryPosition));
@@ -435,6 +446,26 @@ describe('a revision that is read in parts', () => {
     expect(results.flatMap(({ changes }) => changes.map(shown))).toEqual([`+${key}@2`]);
     expect(results.at(-1)).toMatchObject({ revision: 2, isPartial: false });
   });
+
+  test.each(['a', 'b', 'c', 'd', 'e'])(
+    'reaches a watch of %s once, wherever it moves to another node',
+    (key) => {
+      const driver = new Driver();
+      for (const each of 'abcde') driver.do(put(each, 'v'));
+      const client = new Client(
+        wanting({ key, end: null, from: { revision: 7, sub: 0, key: '' } }),
+      );
+      driver.do(remove('a', 'z'));
+      for (let moves = 0; moves < 3; moves++) {
+        const watches = new Watches(() => 0, NODE_RULES, 1);
+        // The credit allows one message after the first.
+        watches.add(read(1, client.position, 2), driver.store, 0);
+        for (let now = 0; now < 10; now++)
+          for (const message of watches.next(driver.store, now)) client.take(message);
+      }
+      expect([client.seen, client.isPartial]).toEqual([[`-${key}@7`], false]);
+    },
+  );
 
   test('ends at once for a watch that has moved here after its last change', () => {
     const driver = new Driver();

@@ -27,7 +27,7 @@ export class LoneLeader {
   readonly log: string[] = [];
   unreadBytes = 0;
   readonly handler: RequestHandler;
-  readonly #context: RequestContext;
+  #context: RequestContext;
   #replies: Reply[] = [];
   #lastId = 0;
   #now = 0;
@@ -126,7 +126,26 @@ export class LoneLeader {
     return this.#replies.splice(0);
   }
 
-  /** The same for a request with one reply. */
+  /** Changes what the node knows about itself, such as the state of its disk. */
+  assume(facts: Partial<RequestContext>): void {
+    this.#context = { ...this.#context, ...facts };
+  }
+
+  /** Ends the event, and then wakes only at its deadlines, as a node does. It commits and confirms nothing. */
+  pass(ms: number): Reply[] {
+    const { handler } = this;
+    const end = this.#now + ms;
+    for (; this.#now <= end; this.#now = Math.max(this.#now + 1, handler.deadline)) {
+      handler.tick(this.#now);
+      if (handler.writes.hasPostponed) handler.resumePostponed(this.#context, this.#now);
+      if (handler.reads.isActive) handler.reads.answer(this.#context, this.#now);
+      handler.endEvent(this.#now);
+    }
+    this.#now = end;
+    return this.#replies.splice(0);
+  }
+
+  /** Like `askAll`, for a request with one reply. */
   ask(kind: number, more: Partial<Request> = {}): Reply {
     const [reply, ...others] = this.askAll(kind, more);
     if (reply === undefined || others.length > 0) throw new Error('there is not exactly one reply');

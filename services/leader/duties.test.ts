@@ -1,3 +1,4 @@
+import { Driver } from '#core/kv/testing/driver.js';
 import { LeaderDuties, type LeaderConfig, type LeaderView } from './duties.js';
 
 const CONFIG: LeaderConfig = {
@@ -82,3 +83,33 @@ test('due keys and other expiries do not wait for each other', () => {
   // Now they are, but the end of the session is not.
   expect(propose(viewOf(12, 13, 1), 2_050)).toEqual(['expire-keys']);
 });
+
+test('a snapshot and a compaction are proposed once, and again only if Raft has refused them', () => {
+  const duties = new LeaderDuties(CONFIG, 0);
+  const idle = viewOf(2_000_000, 2_000_000);
+  const growth = { ...idle.growth, commandsSinceMarker: 2_000_000 };
+  const view = { ...idle, growth, history: { ...idle.history, revision: 9_000 } };
+  const countProposals = () => {
+    const checks = [1, 2, 3].map(() => duties.check(view, duties.deadline));
+    return [checks.filter(({ marker }) => marker), checks.flatMap(({ commands }) => commands)].map(
+      ({ length }) => length,
+    );
+  };
+  expect(countProposals()).toEqual([1, 1]);
+  duties.onProposalsRefused();
+  expect(countProposals()).toEqual([1, 1]);
+});
+
+test.each([true, false])(
+  'a keep-alive saves a lease only if its end is not in the log: %s',
+  (isInLog) => {
+    const driver = new Driver();
+    const operation = { kind: 'grant', lease: 7, ttl: 1 } as const;
+    driver.apply({ kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, operation });
+    const duties = new LeaderDuties(CONFIG, 0);
+    for (const now of [0, 1_000]) duties.check({ ...viewOf(1, 1), expiring: driver.store }, now);
+    if (isInLog) duties.onProposalsAccepted();
+    duties.onProposalsRefused();
+    expect(duties.leases.isEnding(7)).toBe(isInLog);
+  },
+);

@@ -334,3 +334,29 @@ test('a busy leader hashes no password for a caller without the right to set it'
   }
   expect([node.jobs, node.codes]).toEqual([[], ['not-authenticated', 'permission-denied']]);
 });
+
+describe('logins that wait for their check', () => {
+  function twoLogins(): Node {
+    const node = new Node();
+    for (const id of [1, 2]) node.ask(RequestKind.login, login('ada'), undefined, { id });
+    return node;
+  }
+
+  test('continue by a timer after a wrong password', () => {
+    const node = twoLogins();
+    node.finish(null);
+    const { passwords } = node.handler.writes;
+    expect(node.jobs).toEqual([]);
+    passwords.tick(node.store.auth, passwords.deadline);
+    expect([node.jobs.length, passwords.deadline]).toEqual([1, Infinity]);
+  });
+
+  test('continue at once after a failure of the thread, which is no wrong password', () => {
+    const node = twoLogins();
+    const id = node.jobs.shift()?.id ?? 0;
+    node.handler.onPasswordResult({ id, verifier: null, failure: 'no memory' }, node.context, 0);
+    node.handler.endEvent(0);
+    expect([node.codes, node.jobs.length, node.audit]).toEqual([['overloaded'], 1, []]);
+    expect(node.handler.writes.passwords.takeAll()).toMatchObject([{ id: 2 }]);
+  });
+});

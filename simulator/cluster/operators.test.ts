@@ -309,3 +309,23 @@ test('a change is refused if its user loses the role root while it waits for ano
   expect(codesOf(...requests)).toEqual(['ok', 'ok', 'permission-denied']);
   expect(cluster.membership.learners).toEqual([8]);
 });
+
+test('a change that does not fit the members is refused with its reason', () => {
+  const [, follower] = cluster.byRole;
+  expect(cluster.change({ action: 'add', id: 9 })).toBe('ok');
+  expect(cluster.change({ action: 'promote', id: 9 })).toBe('learner-not-ready');
+  expect(cluster.change({ action: 'promote', id: follower.id })).toBe('not-a-learner');
+  expect(codesOf(transferTo(9))).toEqual(['bad-transferee']);
+});
+
+test("etcd's API adds one learner at most, and a voter that is promoted once it answers", () => {
+  cluster = new Cluster(1, { spares: 1 });
+  const spare = cluster.allNodes[3] as SimulatedNode;
+  const add = (id: number, isLearner: boolean) =>
+    cluster.change({ action: 'add', id, etcd: { peerUrls: [`http://n${id}:1`], isLearner } });
+  expect([add(8, true), add(9, true)]).toEqual(['ok', 'too-many-learners']);
+  expect([add(spare.id, false), cluster.membership.voters.length]).toEqual(['ok', 3]);
+  spare.inService = true;
+  spare.start();
+  cluster.until(() => cluster.membership.voters.includes(spare.id));
+});

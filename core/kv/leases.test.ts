@@ -1,4 +1,6 @@
 /** Leases as in etcd: https://etcd.io/docs/latest/learning/api/#lease-api */
+import { ListLeasesResponse } from '#proto/generated/messages.js';
+import { decode } from '../protobuf/index.js';
 import { Auth } from './auth/auth.js';
 import { BackupCheck, backupHead, restoredLine, tableLines } from './snapshot/backup.js';
 import { keyLine } from './snapshot/state-lines.js';
@@ -294,4 +296,17 @@ describe('leases in files', () => {
       expect(restored.pairs()).toEqual(lines === backup ? [] : ['a=1']);
     }
   });
+});
+
+test('the pages of the list have each lease once, also after most leases have ended', () => {
+  const driver = new Driver();
+  const { store } = driver;
+  for (let lease = 1; lease <= 4_000; lease++) write(driver, { kind: 'grant', lease, ttl: 9 });
+  for (let lease = 1; lease < 3_000; lease++) write(driver, { kind: 'revoke', lease });
+  const context = { user: undefined, deadlines: null, audit: () => undefined };
+  const pages = [undefined, store.leaseOf(3_999)].map((after) =>
+    decode(ListLeasesResponse, store.answer({ kind: 'list-leases', after }, context) as Uint8Array),
+  );
+  expect(pages.map(({ more }) => more)).toEqual([true, false]);
+  expect(pages.flatMap(({ leases }) => leases)).toEqual(store.leases());
 });

@@ -262,3 +262,23 @@ test('any users survive a snapshot', () => {
     }),
   );
 });
+
+test.each<[AuthChange['change'], Partial<AuthChange>, Applied['kind']]>([
+  ['add-user', { user: '' }, 'refused'],
+  ['add-user', { user: 'ada', verifier: 'other' }, 'refused'],
+  ['add-role', { role: '' }, 'refused'],
+  ['grant-role', { user: 'ada', role: 'unknown' }, 'refused'],
+  ['grant-role', { user: 'ada', role: 'some' }, 'auth'],
+  ['revoke-role', { user: 'ada', role: 'root' }, 'refused'],
+  [
+    'revoke-permission',
+    { role: 'some', permission: { key: 'a', end: 'c', access: 'read' } },
+    'refused',
+  ],
+  ['enable', {}, 'auth'],
+])('%s %j changes nothing', (name, details, kind) => {
+  const state = State.withUsers();
+  const { tables } = state.store.auth;
+  expect(state.write(change(name, details), 'root').kind).toBe(kind);
+  expect(state.store.auth.tables).toEqual(tables);
+});

@@ -21,18 +21,22 @@ test('blocks keep their bytes while others are freed, swapped and moved; so do v
       const slabs = new Slabs();
       const expected = new Map<Handle, Buffer>();
       const views: [Uint8Array, Buffer][] = [];
+      const freed = new Set<Handle>();
       for (const [at, [action, pick, size]] of steps.entries()) {
         const handles = [...expected.keys()];
         const [one, other] = [handles[pick % handles.length], handles[size % handles.length]];
         if (action === 'add') {
           const handle = slabs.allocate(size);
           expect(expected.has(handle) || viewOf(slabs, handle).some(Boolean)).toBe(false);
+          // Handles are reused. Otherwise their table would grow with each write.
+          expect(freed.size === 0 || freed.delete(handle)).toBe(true);
           expected.set(handle, Buffer.alloc(size, 1 + at));
           views.push([viewOf(slabs, handle).fill(1 + at), Buffer.alloc(size, 1 + at)]);
         } else if (action === 'work') slabs.defragment(size);
         else if (one === undefined || other === undefined) continue;
         else if (action === 'free') {
           slabs.free(one);
+          freed.add(one);
           expected.delete(one);
         } else {
           const [first, second] = [expected.get(one), expected.get(other)] as [Buffer, Buffer];

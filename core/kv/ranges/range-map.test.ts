@@ -7,7 +7,11 @@ import { inRange } from '../data/key-range.js';
 const byteString = fc
   .array(fc.constantFrom(0, 1, 97, 98, 254, 255), { maxLength: 3 })
   .map((codes) => String.fromCharCode(...codes));
-const range = fc.record<KeyRange>({ key: byteString, end: fc.option(byteString) });
+const range = fc.oneof(
+  fc.record<KeyRange>({ key: byteString, end: fc.option(byteString) }),
+  // A random range is hardly ever a prefix.
+  fc.constantFrom(['a', 'b'], ['b', 'c'], ['aa', 'ab']).map(([key, end]) => ({ key, end })),
+);
 
 test('finds exactly the ranges that contain a key, also after others were removed', () => {
   fc.assert(

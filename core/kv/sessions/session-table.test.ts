@@ -252,3 +252,14 @@ test('a snapshot keeps the owner of a session, and the request of each answer', 
   expect(again(3, 8)).toMatchObject({ kind: 'refused', code: 'invalid' });
   expect(again(4, 7)).toMatchObject({ kind: 'put', revision: 2 });
 });
+
+test('a closed session counts neither for its owner nor for the memory', () => {
+  const driver = new Driver();
+  const { store } = driver;
+  const { memory } = store;
+  driver.apply({ kind: 'open-session', owner: 'ada' });
+  driver.write(1, 1, range('a'));
+  expect(store.countSessions('ada')).toBe(1);
+  driver.apply({ kind: 'close-session', session: 1 });
+  expect([store.countSessions('ada'), store.memory]).toEqual([0, memory]);
+});

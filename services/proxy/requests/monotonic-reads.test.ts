@@ -25,7 +25,9 @@ const FUTURE = { outcome: Outcome.refused, code: 'revision-in-future' };
 /** Answers the only request that was sent, and returns it with its node. */
 function answer(bench: Bench, change: Partial<Reply>): Request & { node: number } {
   const sent = [1, 2, 3].flatMap((node) => bench.takeSent(node).map((one) => ({ ...one, node })));
-  const [request, ...others] = sent.filter(({ kind }) => kind !== RequestKind.cancel);
+  const [request, ...others] = sent.filter(
+    ({ kind }) => kind !== RequestKind.cancel && kind !== RequestKind.ping,
+  );
   if (request === undefined || others.length > 0) throw new Error(`${sent.length} were sent`);
   bench.handle({ type: 'node-replies', node: request.node, replies: [reply(request.id, change)] });
   return request;

@@ -19,8 +19,13 @@ const ROUNDS_MAX = 8;
 
 interface Leader {
   lastIndex: number;
-  /** The wall clock at which this leader appended each entry that is not committed yet. */
-  readonly appendedAt: Map<number, number>;
+  /** The wall clock at this leader's last event. */
+  lastClockMs: number;
+  /**
+   * The wall clocks at which this leader may have made each entry that is not committed yet. A write that leaves the
+   * throttle gets its time in one event, and is appended in the next one.
+   */
+  readonly madeAt: Map<number, readonly number[]>;
   round: { readonly endsAt: number; readonly index: number; earliestClockMs: number };
   /** For each due key, the number of whole rounds in which it was due. */
   roundsDue: ReadonlyMap<string, number>;
@@ -45,10 +50,12 @@ export class KeyDeadlines {
     const round = { endsAt: now + ROUND_MS, index: lastIndex, earliestClockMs: clockMs };
     let leader = this.#leadersByTerm.get(term);
     if (leader === undefined) {
-      leader = { lastIndex, appendedAt: new Map(), round, roundsDue: new Map() };
+      leader = { lastIndex, lastClockMs: clockMs, madeAt: new Map(), round, roundsDue: new Map() };
       this.#leadersByTerm.set(term, leader);
     }
-    while (leader.lastIndex < lastIndex) leader.appendedAt.set(++leader.lastIndex, clockMs);
+    while (leader.lastIndex < lastIndex)
+      leader.madeAt.set(++leader.lastIndex, [clockMs, leader.lastClockMs]);
+    leader.lastClockMs = clockMs;
     const mayPropose = failure === null && raft.transferTarget === null;
     leader.round.earliestClockMs = mayPropose ? Math.min(leader.round.earliestClockMs, clockMs) : 0;
     if (now < leader.round.endsAt || store.appliedIndex < leader.round.index) return;
@@ -72,35 +79,42 @@ export class KeyDeadlines {
 
   /** Call it after the reference store has applied the entry. */
   committed({ term, index, body }: Entry): void {
-    const appendedAt = this.#leadersByTerm.get(term)?.appendedAt;
-    const clockMs = appendedAt?.get(index);
-    appendedAt?.delete(index);
+    const madeAt = this.#leadersByTerm.get(term)?.madeAt;
+    const clocksMs = madeAt?.get(index);
+    madeAt?.delete(index);
     const { revision } = this.reference;
     if (revision === this.#revision || body.kind !== 'command') return;
     this.#revision = revision;
     for (const change of this.reference.changes(startOf(revision), revision)) {
       const { key, lease } = change.pair;
-      if (clockMs !== undefined && /^"(modify|expire-keys)"/.test(body.text))
-        checkChange(change, body.text, clockMs);
+      if (clocksMs !== undefined && /^"(modify|expire-keys)"/.test(body.text)) {
+        const [problem, ...others] = clocksMs.map((ms) => findProblem(change, body.text, ms));
+        if (problem && !others.includes(null)) broken(problem);
+      }
       if (isDeadline(lease)) this.#deadlines.set(key, deadlineOf(lease));
       else this.#deadlines.delete(key);
     }
   }
 }
 
-function checkChange({ pair, previous }: HistoryChange, text: string, clockMs: number): void {
+function findProblem(
+  { pair, previous }: HistoryChange,
+  text: string,
+  clockMs: number,
+): string | null {
   const command = decodeCommand(text);
   const oldDeadlineMs = deadlineOf(previous?.lease ?? NO_LEASE);
   if (command.kind === 'expire-keys' && clockMs < oldDeadlineMs)
-    broken(`${pair.key} has ended ${oldDeadlineMs - clockMs} ms before its deadline`);
-  if (command.kind !== 'write' || command.operation.kind !== 'modify') return;
+    return `${pair.key} has ended ${oldDeadlineMs - clockMs} ms before its deadline`;
+  if (command.kind !== 'write' || command.operation.kind !== 'modify') return null;
   const { value, add, ttlMs } = command.operation;
   if (value === null && add === undefined && oldDeadlineMs <= clockMs)
-    broken(`${pair.key} was renewed although it was due`);
+    return `${pair.key} was renewed although it was due`;
   const keepsTime = ttlMs === 0 || (add !== undefined && oldDeadlineMs < Infinity);
   const expectedMs = keepsTime ? oldDeadlineMs : clockMs + ttlMs;
   if (deadlineOf(pair.lease) !== expectedMs)
-    broken(`${pair.key} has the deadline ${deadlineOf(pair.lease)}, and not ${expectedMs}`);
+    return `${pair.key} has the deadline ${deadlineOf(pair.lease)}, and not ${expectedMs}`;
+  return null;
 }
 
 function broken(text: string): never {

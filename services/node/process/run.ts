@@ -162,7 +162,7 @@ async function serve(
   const stopWatching = watchReadiness(notReady, (reason) => setServing(reason === null));
   const search = new AbortController();
   let hasFoundCluster = false;
-  waitForOtherCluster(config, identities.client, node.replica, log, search.signal).then(
+  waitForOtherCluster(config, identities.client, node.replica, node.log, search.signal).then(
     (isFound) => {
       hasFoundCluster = isFound;
     },

@@ -77,6 +77,8 @@ export interface RunningNode {
   readonly clients: Pick<ClientStreams, 'size'>;
   readonly peers: Pick<Peers, 'connectedTo' | 'trafficOf'>;
   readonly durations: EventDurations;
+  /** Adds the node's current term to each line. */
+  readonly log: Log;
   handle(event: ReplicaEvent): void;
   /** Accepts no new requests, hands over the leadership, finishes the pending requests, and closes everything. */
   stop(): Promise<void>;
@@ -254,7 +256,7 @@ async function startLocked(
     });
   };
   const { durations } = eventLoop;
-  return { replica, disk, keysFile, clientMemory, clients, peers, durations, handle, stop };
+  return { replica, disk, keysFile, clientMemory, clients, peers, durations, log, handle, stop };
 }
 
 function createEventLoop(

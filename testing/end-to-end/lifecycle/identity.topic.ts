@@ -144,7 +144,7 @@ describe('identities', () => {
       return client.txn({ success: keys.map((key) => ({ kind: 'put', key, value: 'data' })) });
     };
     await fill('orders', 1);
-    await expect(client.tryLock('orders')).rejects.toThrow('the key "orders/1" blocks orders');
+    await expect(client.tryLock('orders')).rejects.toThrow('the key "orders/1" blocks "orders"');
     await fill('guessed', Number((await client.lease.grant(60)).lease));
     await expect(client.tryLock('guessed')).rejects.toMatchObject({ code: 'key-in-use' });
     const { pairs } = await client.range({ all: true });

@@ -3,8 +3,8 @@
  * `Reservation`, which grows in one of two ways:
  *
  * - The holder asks first, with `tryGrow` or `wait`. For each use, an address may hold as much memory as is still free.
- *   So an address gets at most half of the pool, and some memory always remains for other addresses (Choudhury and
- *   Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
+ *   So one use gets about half of the pool, unless a single grant is larger, and memory remains for other addresses
+ *   (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
  * - The holder reports memory that is small or exists already, with `resize`. That never waits. If the pool overflows,
  *   the address that holds the most evictable memory loses a reservation.
  */

@@ -1,24 +1,15 @@
 /** The quota protects a leader only if it counts no less than leases and deadlines really take of the heap. */
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { Store, type WriteOperation } from '#core/kv/index.js';
 import { MEMORY_OF_ATTACHMENT, MEMORY_OF_LEASE } from '#core/kv/lease-table.js';
 import { put } from '#core/kv/testing/driver.js';
+import { liveHeapBytes } from '#testing/jest/heap.js';
 import { Expiry, leaseExpiry } from './expiry.js';
-
-setFlagsFromString('--expose-gc');
-const collectGarbage = runInNewContext('gc') as () => void;
 
 /** A Map has just doubled at this size, so it wastes the most. */
 const COUNT = 2 ** 15 + 1;
 
-function heapBytes(): number {
-  collectGarbage();
-  return process.memoryUsage().heapUsed;
-}
-
 function measureBytesPerKey(writesOf: (key: string, number: number) => WriteOperation[]): number {
-  const before = heapBytes();
+  const before = liveHeapBytes();
   const store = new Store();
   const timers = new Expiry(leaseExpiry((ttlMs) => ttlMs));
   for (let number = 0; number < COUNT; number++) {
@@ -32,7 +23,7 @@ function measureBytesPerKey(writesOf: (key: string, number: number) => WriteOper
       });
     timers.poll(store, 0.5);
   }
-  const bytes = heapBytes() - before;
+  const bytes = liveHeapBytes() - before;
   expect([store.keyCount, timers.size]).toEqual([COUNT, store.leaseCount]);
   return bytes / COUNT;
 }
@@ -50,4 +41,15 @@ test('a lease with one key', () => {
     return [{ kind: 'grant', lease, ttl: 60 }, put(key, '', { lease })];
   });
   expect(bytes).toBeLessThan(MEMORY_OF_LEASE);
+});
+
+test('a lease that has ended leaves nothing', () => {
+  const bytes = measureBytesPerKey((key, number) => [
+    { kind: 'grant', lease: number + 1, ttl: 60 },
+    put(key, '', { lease: number + 1 }),
+    put(key, ''),
+    { kind: 'revoke', lease: number + 1 },
+  ]);
+  // The key itself takes about 20 bytes of the heap, and the record of a lease more than 50.
+  expect(bytes).toBeLessThan(50);
 });

@@ -43,7 +43,7 @@ function newLeader() {
   };
   const apply = (index: number): void =>
     writes.onApplied(index, store.apply(index, PUT), null, false);
-  return { writes, put, apply, answers: () => replies.take().get(CLIENT) ?? [] };
+  return { writes, context, put, apply, answers: () => replies.take().get(CLIENT) ?? [] };
 }
 
 test('a write is answered when its entry is applied, and not before', () => {
@@ -87,4 +87,18 @@ test('when the disk fails, only the writes in the log have an unknown outcome', 
     { id: 2, outcome: Outcome.notDone },
     { id: 1, outcome: Outcome.unknown },
   ]);
+});
+
+test('a write that waits for a new leader to catch up does not keep that leader busy', () => {
+  const { writes, context, put } = newLeader();
+  writes.throttle.setRate('follower', 1_000_000);
+  put(1);
+  const resumed: number[] = [];
+  const resume = (caughtUp: boolean, now: number): void =>
+    writes.resume({ ...context, caughtUp }, now, ({ origin }) => resumed.push(origin.id));
+  resume(false, 1_000);
+  expect(resumed).toEqual([]);
+  expect(writes.deadline).toBeGreaterThan(1_000);
+  resume(true, 1_001);
+  expect(resumed).toEqual([1]);
 });

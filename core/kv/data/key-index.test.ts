@@ -1,5 +1,4 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { liveHeapBytes } from '#testing/jest/heap.js';
 import fc from 'fast-check';
 import { KeyIndex } from './key-index.js';
 import { sized, upTo } from '#testing/jest/size.js';
@@ -205,16 +204,12 @@ test('holds many keys in any order of arrival, and none after their deletion', (
 });
 
 test('the index keeps no copy of long keys', () => {
-  setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as () => void;
   const keyOf = (id: number): string =>
     `${String(id).padStart(6, '0')}${id % 64 === 0 ? Buffer.alloc(500_000).toString('latin1') : ''}`;
   const index = new KeyIndex({ keyOf, compare: (id, key) => id - Number(key.slice(0, 6)) });
-  collect();
-  const before = process.memoryUsage().heapUsed;
+  const before = liveHeapBytes();
   for (let id = 0; id < 6_400; id++) index.set(keyOf(id), id);
-  collect();
   // The long keys have 50 MB, and each is the first of its leaf.
-  expect(process.memoryUsage().heapUsed - before).toBeLessThan(10e6);
+  expect(liveHeapBytes() - before).toBeLessThan(10e6);
   expect(index.get(keyOf(640))).toBe(640);
 });

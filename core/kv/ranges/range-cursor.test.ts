@@ -176,3 +176,12 @@ test('a page of an earlier revision has the right count, and does not visit the 
   expect(page).toMatchObject({ count: 20_000, more: true });
   expect(store.workDone - before).toBeLessThan(100);
 });
+
+test('the start of a read in the past takes little work, however much has changed since', () => {
+  const { store } = filled(10_000);
+  const query = range('k', 'l', { revision: 4, limit: 1 });
+  const before = store.workDone;
+  expect(store.beginRange(query)).toMatchObject({ isOpen: true });
+  expect(store.workDone - before).toBeLessThanOrEqual(1_000);
+  expect(inSlices(store, query, () => undefined)).toMatchObject({ count: 3, more: true });
+});

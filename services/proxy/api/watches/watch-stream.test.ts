@@ -5,6 +5,7 @@ import {
   WatchResponse,
   type WatchCreateRequest,
 } from '#proto/generated/messages.js';
+import { liveHeapBytes } from '#testing/jest/heap.js';
 import { RecordedCall } from '../../testing/recorded-call.js';
 import { WatchStream } from './watch-stream.js';
 import { WatchUpdates } from './watch-updates.js';
@@ -385,4 +386,18 @@ test("etcd's progress reaches only watches that want it", () => {
   expect([sent(), proxy.memory.bytes]).toEqual([['1 @60:', '1 @61: 61'], 0]);
   for (const ms of [5_000, 5_000]) wait(ms);
   expect(call.watches.filter((each) => each.startsWith('progress'))).toEqual(['progress 2']);
+});
+
+test('a stream that stays open keeps nothing of the watches that have ended', () => {
+  const { call, create, update } = openStream();
+  const watchCount = 200;
+  const key = 'k'.repeat(100_000);
+  const before = liveHeapBytes();
+  for (let id = 1; id <= watchCount; id++) {
+    create({ key, watchId: id });
+    update(id, 50);
+    call.request(WatchRequest, { cancelRequest: { watchId: id } });
+  }
+  expect(liveHeapBytes() - before).toBeLessThan((watchCount * key.length) / 4);
+  expect(call.responses(WatchResponse).filter(({ canceled }) => canceled)).toHaveLength(watchCount);
 });

@@ -1,6 +1,5 @@
 /** The tables of accepted and refused texts are the answers of etcd 3.7.4. */
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { liveHeapBytes } from '#testing/jest/heap.js';
 import fc from 'fast-check';
 import { ALL_METHODS } from '#core/api/methods.js';
 import type { MessageType } from '#core/protobuf/index.js';
@@ -122,16 +121,10 @@ test('a stream is cut into its objects, wherever its parts end', () => {
 });
 
 test('an object that arrives byte by byte does not fill the heap', () => {
-  setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as () => void;
-  const liveBytes = (): number => {
-    collect();
-    return getHeapStatistics().used_heap_size;
-  };
   const bytes = 300_000;
   const splitter = new ObjectSplitter();
-  const before = liveBytes();
+  const before = liveHeapBytes();
   for (const part of '{'.padEnd(bytes)) splitter.add(part).next();
-  expect(liveBytes() - before).toBeLessThan(10 * bytes);
+  expect(liveHeapBytes() - before).toBeLessThan(10 * bytes);
   expect([...splitter.add('}')]).toEqual([`${'{'.padEnd(bytes)}}`]);
 });

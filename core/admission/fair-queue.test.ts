@@ -96,3 +96,14 @@ test('in any order of events, no address exceeds its share by more than one requ
   });
   fc.assert(property);
 });
+
+test('a request still waits when all others have finished, until the round ends', () => {
+  const process = new Process();
+  const running = process.send('client', 'a', SMALL_PER_SHARE);
+  expect(process.queue.hasWaiting).toBe(false);
+  process.send('client', 'a', 1);
+  finish(running);
+  expect(process.queue.hasWaiting).toBe(true);
+  process.endRound();
+  expect(process.queue.hasWaiting).toBe(false);
+});

@@ -98,6 +98,12 @@ export class FairQueue {
     this.#yieldTurns = yieldTurns;
   }
 
+  /** Whether any request waits for its turn. This visits the shares of all addresses. */
+  get hasWaiting(): boolean {
+    const shares = Object.values(this.#shares).flatMap((lane) => [...lane.values()]);
+    return shares.some(({ lines }) => lines.size > 0);
+  }
+
   /** Returns the ticket of a new request of this size. The request may begin at once, unless the ticket `isWaiting`. */
   enter(lane: Lane, address: string, connection: string, bytes: number): Ticket {
     let share = this.#shares[lane].get(address);

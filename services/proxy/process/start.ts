@@ -265,12 +265,7 @@ export class RunningProxy {
     this.#stopWatchingReadiness();
     this.#setServing(false);
     this.#eventLoop.handle({ type: 'stop' });
-    const drainDeadline = performance.now() + DRAIN_TIMEOUT_MS;
-    const leaveDeadline = performance.now() + LEAVE_TIMEOUT_MS;
-    while (this.#streamFilters.size > 0 && performance.now() < leaveDeadline)
-      await sleep(STOP_POLL_MS);
-    // `inFlight` does not count running watches. Watches end in the next step.
-    while (this.view().inFlight > 0 && performance.now() < drainDeadline) await sleep(STOP_POLL_MS);
+    await this.#drain();
     await this.#watchStreams.stop();
     this.#dashboard.close();
     this.#services.close?.();
@@ -286,6 +281,18 @@ export class RunningProxy {
     this.#tlsIdentities.server?.close();
     this.#tlsIdentities.client?.close();
     this.#log('info', 'stopped', { message: 'has stopped' });
+  }
+
+  /** Waits until each request has its answer, and then for the clients to leave. Running watches do not count. */
+  async #drain(): Promise<void> {
+    const { queue } = this.#server.admission;
+    const deadline = performance.now() + DRAIN_TIMEOUT_MS;
+    // A request in the fair queue needs its refusal too. Without it, the client cannot know that nothing was done.
+    while ((this.view().inFlight > 0 || queue.hasWaiting) && performance.now() < deadline)
+      await sleep(STOP_POLL_MS);
+    const leaveDeadline = Math.min(deadline, performance.now() + LEAVE_TIMEOUT_MS);
+    while (this.#streamFilters.size > 0 && performance.now() < leaveDeadline)
+      await sleep(STOP_POLL_MS);
   }
 
   /**

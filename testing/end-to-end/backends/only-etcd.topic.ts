@@ -1,4 +1,5 @@
 /** What holds for the library and the command only in front of etcd. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isReservedLease, RECORDS_PREFIX } from '#core/api/reserved.js';
 import { int64Of } from '#core/protobuf/index.js';
 import {
@@ -132,6 +133,26 @@ describe('only in front of etcd', () => {
       relay.reset();
       const { revision } = await write;
       expect(await witness.get('reset')).toMatchObject({ version: 2, modRevision: revision });
+    });
+
+    test('a proxy that stops while etcd stalls also answers the writes that wait for their turn', async () => {
+      const etcd = await ownEtcd(ONE_MEMBER);
+      const [stopping, { connect, endpoint }] = [await spawnProxy(etcd), await proxyBefore(etcd)];
+      const client = await connect({ timeoutMs: 60_000 }, `${stopping.address},${endpoint}`);
+      await client.put('stall', 'v');
+      etcd.members[0]?.pause();
+      // One address may have 128 writes at etcd. The others wait in the fair queue.
+      const errors = Array.from({ length: 1_000 }, () =>
+        client.put('stall', 'v').then(() => null, String),
+      );
+      await sleep(200);
+      const stopped = stopping.process.stop();
+      // The stall lasts for longer than the proxy waits for an idle client.
+      await sleep(600);
+      etcd.members[0]?.resume();
+      await stopped;
+      expect(new Set(await Promise.all(errors))).toEqual(new Set([null]));
+      expect(await client.get('stall')).toMatchObject({ version: 1 + errors.length });
     });
 
     test('a write in flight at a proxy that dies is unknown, and is not sent again', async () => {

@@ -1,8 +1,12 @@
 /** The playground in the dashboard. */
 import { decodeScript, Playground } from '#simulator/playground/index.js';
 import { rulesOf } from '#simulator/mutants/rules.js';
+import { until } from '../end-to-end/fixture.js';
 import { fullSizeTest, live, open, playground, sharedSite } from './site.js';
 import type { WatchedPage } from './watched-page.js';
+
+/** The scope of the playground's worker, for a function that runs there. */
+declare const self: { postMessage: (message: { type: string }) => void };
 
 /** The hash that the dashboard shows with its link. */
 async function shared(
@@ -47,6 +51,31 @@ export function testPlayground(): void {
       await watched.end();
     },
   );
+
+  test('the simulation waits for a busy page, so that no frames pile up on a slow device', async () => {
+    const watched = await playground();
+    await watched.hurry();
+    await watched.leader();
+    const sentAt = await watched.page.workers()[0]?.evaluateHandle(() => {
+      const times: number[] = [];
+      const post = self.postMessage.bind(self);
+      self.postMessage = (message) => {
+        if (message.type === 'frame') times.push(Date.now());
+        post(message);
+      };
+      return times;
+    });
+    const { from, to } = await watched.page.evaluate(() => {
+      const start = Date.now();
+      let end = start;
+      while (end < start + 1_000) end = Date.now();
+      return { from: start, to: end };
+    });
+    const readTimes = async () => (await sentAt?.jsonValue()) ?? [];
+    await until('the simulation goes on', async () => (await readTimes()).some((at) => at > to));
+    expect((await readTimes()).filter((at) => at > from && at < to).length).toBeLessThanOrEqual(2);
+    await watched.end();
+  });
 
   test('a node killed and started, a node added, a message dropped', async () => {
     const watched = await playground();

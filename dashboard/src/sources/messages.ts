@@ -54,6 +54,8 @@ export type ToWorker =
   /** Sets the speed, in simulated ms per real ms. 0 pauses. */
   | { readonly type: 'play'; readonly speed: number }
   | { readonly type: 'step' }
+  /** The page has received a message of the type `frame`. */
+  | { readonly type: 'frame-received' }
   /** Runs a whole scenario, then returns to its beginning. */
   | {
       readonly type: 'lesson';

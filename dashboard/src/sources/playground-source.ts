@@ -56,6 +56,7 @@ export class PlaygroundSource implements Playable {
   /** `origin` is the settings of a new cluster, a shared link whose recorded actions are replayed, or a lesson. */
   constructor(origin: PlaygroundOrigin, events: SourceEvents) {
     this.#worker.onmessage = ({ data }: MessageEvent<FromWorker>) => {
+      if (data.type === 'frame') this.#post({ type: 'frame-received' });
       this.#receive(data, events);
     };
     this.#worker.onerror = ({ message }: Partial<ErrorEvent>) => {

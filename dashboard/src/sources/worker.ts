@@ -50,6 +50,8 @@ let lessonEventsMs: readonly number[] = [];
 /** Simulated ms per real ms. 0 pauses. */
 let speed = 0;
 let lastTickAt = performance.now();
+/** The frames that the page has not received yet. */
+let framesInFlight = 0;
 // What the dashboard has already received, so that a frame contains only what is new.
 let sentMoment = NO_MOMENT;
 let sentLines = 0;
@@ -64,6 +66,8 @@ workerScope.onmessage = ({ data }: MessageEvent<ToWorker>) => {
 };
 
 setInterval(() => {
+  // A slow device gets fewer frames. Otherwise they would pile up, until the page no longer reacts.
+  if (framesInFlight > 0) return;
   const now = performance.now();
   const elapsedMs = Math.min(now - lastTickAt, CATCH_UP_MS_MAX);
   lastTickAt = now;
@@ -135,6 +139,9 @@ function handleMessage(message: ToWorker): void {
       if (player === null || playground === null) playground?.step();
       else player.advance(playground, untilNextEventMs(playground));
       postFrame();
+      return;
+    case 'frame-received':
+      framesInFlight -= 1;
       return;
     case 'request':
       answer(message.id, message.request);
@@ -282,4 +289,5 @@ function fork(cluster: Playground, moment: Moment): void {
 
 function post(message: FromWorker): void {
   workerScope.postMessage(message);
+  if (message.type === 'frame') framesInFlight += 1;
 }

@@ -10,6 +10,9 @@ const SIMULATOR_IO = `^(?=simulator/)${isNotPure}`;
 /** Messages of the protocol. Pure code uses only `messages.ts`, `shapes.ts`, and the types of the others. */
 const MESSAGES = 'proto/generated';
 
+/** Any class may state its invariants. */
+const CHECKS = 'core/invariants';
+
 const API = ['core/api', 'core/protobuf', MESSAGES];
 /** The envelope protocol, and the small modules that any program may use. */
 const BASICS = [
@@ -36,6 +39,7 @@ const FOR_ROLES = [
 
 /** What the files below each folder may import, besides the folder itself. The most specific folder counts. */
 const ALLOWED = [
+  [CHECKS, [], 'The assertions depend on nothing, because all other code may use them.'],
   ['core/failure-detector', [], 'The detector knows only times, and not whom it watches.'],
   [
     'core/events',
@@ -156,7 +160,7 @@ const layerRules = ALLOWED.map(([folder, allowed, comment]) => {
     to: {
       path: '^(?!node_modules/)',
       // The client's command line is not part of its library.
-      pathNot: [folder, ...allowed].map((one) => `^${one}/(?!cli/)`).join('|'),
+      pathNot: [folder, CHECKS, ...allowed].map((one) => `^${one}/(?!cli/)`).join('|'),
       dependencyTypesNot: ['core', 'npm', 'npm-dev', 'npm-optional', 'npm-peer', 'npm-no-pkg'],
       couldNotResolve: false,
     },

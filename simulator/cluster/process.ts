@@ -163,6 +163,16 @@ export abstract class Process {
   /** The next deadline, on the process's own clock. */
   protected abstract deadline(): number;
 
+  /** Recounts the bookkeeping of requests and duties in its production code. Throws `RuleBroken`. */
+  checkInvariants(): void {
+    // Some clients run no production code.
+  }
+
+  /** Throws `RuleBroken` if its production code holds anything but open connections and living watches. */
+  checkAtRest(): void {
+    // Some clients run no production code.
+  }
+
   /** The process's monotonic clock. It can't be compared with other clocks. */
   get clock(): number {
     return this.world.now * this.clockRate + this.clockOffset;

@@ -12,6 +12,7 @@ import type { FaultEvent } from './faults/fault-context.js';
 import { Invariants, type InvariantsOptions } from './invariants/index.js';
 import { KeyDeadlines } from './invariants/key-deadlines.js';
 import { LeaseTerms } from './invariants/lease-terms.js';
+import { Recounts } from './invariants/recounts.js';
 import { CounterClient } from './clients/counter-client.js';
 import { LeaseHolder } from './clients/lease-holder.js';
 import { Losses, type Memberships } from './faults/losses.js';
@@ -22,6 +23,7 @@ import { Operator, type OperatorView } from './faults/operator.js';
 import { History, ReferenceStore } from './oracle/index.js';
 import type { Wire } from './codecs.js';
 import type { Plan } from './plan.js';
+import type { Process, Signal } from './process.js';
 import { SimulatedProxy } from './proxy.js';
 import { Random } from './random.js';
 import { Simulation, type SimulationOptions } from './simulation.js';
@@ -69,6 +71,7 @@ export class World extends Simulation<WorldEvent> {
   readonly operator: Operator;
   readonly workload: Workload;
   private readonly observer: NodeObserver;
+  private readonly recounts = new Recounts();
   private readonly examineEveryMs: number;
   private movedAt: number | null = null;
 
@@ -175,6 +178,11 @@ export class World extends Simulation<WorldEvent> {
 
   examine(): void {
     this.invariants.examined(this.views.all);
+  }
+
+  protected override tell(process: Process, signal: Signal): void {
+    super.tell(process, signal);
+    this.recounts.stepped(process);
   }
 
   protected handleOwn(event: WorldEvent): void {

@@ -1,0 +1,31 @@
+/** The simulator finds each bug of edits/, and names the rule that it breaks. */
+import { STORAGE_EDITS } from './edits/storage.js';
+import { NODE_EDITS } from './edits/node.js';
+import { PROXY_EDITS } from './edits/proxy.js';
+import { PROMISE_EDITS } from './edits/promises.js';
+import { DECISION_EDITS } from './edits/decisions.js';
+import { REST_EDITS } from './edits/rest.js';
+import { plant, type Edit } from './edits/edit.js';
+import { violationOf } from './edits/worlds.js';
+
+const EDITS = [STORAGE_EDITS, NODE_EDITS, PROXY_EDITS, REST_EDITS, PROMISE_EDITS, DECISION_EDITS];
+
+/** Each bug shows in one of five seeds or more. So a change that gives the seeds other runs stays below this limit. */
+const SEEDS_MAX = 60;
+
+/** Returns the first seed that shows the symptom. */
+async function find(edit: Edit): Promise<number> {
+  const planted = await plant(edit);
+  const others: string[] = [];
+  for (let seed = 1; seed <= SEEDS_MAX; seed++) {
+    const violation = planted.violationOf(seed, edit.course);
+    if (violation?.includes(edit.symptom) === true) return seed;
+    if (violation !== null) others.push(`seed ${seed}: ${violation}`);
+  }
+  throw new Error([`no report of ${SEEDS_MAX} seeds says "${edit.symptom}"`, ...others].join('\n'));
+}
+
+test.each(EDITS.flat())('$name: a seed fails, and passes with the right code', async (edit) => {
+  expect(edit.symptom).not.toBe('');
+  expect(violationOf(await find(edit), edit.course)).toBeNull();
+});

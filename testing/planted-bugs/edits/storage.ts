@@ -1,0 +1,3 @@
+import type { Edit } from './edit.js';
+
+export const STORAGE_EDITS: readonly Edit[] = [];

@@ -1,0 +1,14 @@
+/** The entry of the copy of the simulator into which `edit.ts` plants a bug. */
+import { run, type PlanOverrides } from '#simulator/cluster/index.js';
+import { etcdWire } from '#simulator/over-etcd/wire.js';
+import { runOverEtcd } from '#simulator/over-etcd/world.js';
+
+export type Course = PlanOverrides | 'over etcd';
+
+/** Runs one seed. Returns the report of the violation, or null. */
+export function violationOf(seed: number, course: Course = {}): string | null {
+  if (course === 'over etcd') return runOverEtcd(seed, { wire: etcdWire });
+  const { failure } = run(seed, course);
+  // The stack is left out, because the name of a function could match a symptom.
+  return failure && `${failure.property}: ${failure.reason.replace(/\n\s+at .*/g, '')}`;
+}

@@ -4,6 +4,7 @@
  */
 import type { NodeId } from '#core/raft/index.js';
 import { SimulatedClient, type ClientObserver } from './clients/client.js';
+import type { ClientProcess } from './clients/client-process.js';
 import { counterClientsOf, kindsOf, ownRandom } from './plan.js';
 import { Candidates, makeApiClients, StreamWatcher, type ApiClient } from './etcd-api/index.js';
 import { Flooder } from './clients/flooder.js';
@@ -135,6 +136,16 @@ export class World extends Simulation<WorldEvent> {
     return this.nodes.filter(
       (node) => (voters.includes(node.id) || learners.includes(node.id)) && !this.losses.has(node),
     );
+  }
+
+  /** The clients that run the production session. */
+  get sessionClients(): readonly ClientProcess[] {
+    return [...this.clients, ...this.leaseHolders, ...this.watchers];
+  }
+
+  /** The first key in the range of each living watch. */
+  get watchedKeys(): readonly string[] {
+    return [...this.watchers, ...this.streamWatchers].flatMap(({ watchedKeys }) => watchedKeys);
   }
 
   /** Ignores everything that the node had on its disk. */

@@ -17,13 +17,15 @@ export abstract class ClientProcess extends Process {
   private session: ClientSession | null = null;
   private stream: number | null = null;
   private nextCallId = 1;
+  /** The calls of `probe`, by their ids. */
+  private readonly probes = new Map<number, (settlement: Settlement) => void>();
 
   constructor(
     world: Environment,
     number: number,
     name: string,
     clockRate: number,
-    private readonly endpoints: readonly Process[],
+    readonly endpoints: readonly Process[],
     random?: Random,
   ) {
     super(world, number, name, clockRate, random);
@@ -40,6 +42,19 @@ export abstract class ClientProcess extends Process {
   /** Clients accept no connections. */
   accept(): WireMessage | null {
     return null;
+  }
+
+  /** Makes a call in this client's session. Its result goes to `onSettled`, and not to the subclass. */
+  probe(request: EncodedRequest, timeoutMs: number, onSettled: (result: Settlement) => void): void {
+    this.probes.set(this.nextId, onSettled);
+    this.send(request, { timeoutMs });
+    this.plan();
+  }
+
+  /** Closes the session in order. The process exits when that is done. */
+  close(): void {
+    this.session?.handle({ type: 'close' }, this.clock);
+    this.plan();
   }
 
   protected boot(): void {
@@ -70,10 +85,12 @@ export abstract class ClientProcess extends Process {
           this.message(callId, number, payload);
         },
         settle: (callId, settlement) => {
-          this.settle(callId, settlement);
+          const onSettled = this.probes.get(callId);
+          if (onSettled === undefined) this.settle(callId, settlement);
+          else onSettled(settlement);
         },
         closed: () => {
-          this.say('session closed');
+          this.crash('has closed its session, and exits');
         },
       },
       this.world.rules.session,

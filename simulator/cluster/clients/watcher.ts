@@ -72,6 +72,11 @@ export class Watcher extends ClientProcess {
     return this.watch?.changes.isBehind === true;
   }
 
+  /** The first key in the range of each living watch. */
+  get watchedKeys(): readonly string[] {
+    return this.isUp && this.watch !== null ? [this.watch.changes.wants.key] : [];
+  }
+
   /** Reads the next message now, or all of them if it reads in bursts. */
   readNow(): void {
     if (this.watch !== null && this.watch.unread > 0) this.readAfter(0, this.watch.callId);

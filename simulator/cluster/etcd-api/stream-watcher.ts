@@ -69,6 +69,11 @@ export class StreamWatcher extends ApiClient {
     return stream.cancelled.size > 0 || [...watches].some(({ isBehind }) => isBehind);
   }
 
+  /** The first key in the range of each living watch. */
+  get watchedKeys(): readonly string[] {
+    return this.hasLeft ? [] : [...this.watches].map(({ wanted }) => wanted.key);
+  }
+
   /** Ends its watches for good. */
   leave(): void {
     this.hasLeft = true;

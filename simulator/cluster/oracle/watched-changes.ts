@@ -18,7 +18,7 @@ export class WatchedChanges {
 
   constructor(
     private readonly reference: ReferenceStore,
-    private readonly wants: Watch,
+    readonly wants: Watch,
     private readonly name: string,
   ) {
     this.committed = reference.revision;

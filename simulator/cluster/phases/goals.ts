@@ -1,0 +1,59 @@
+/** Runs a cluster until rules hold that may take some time. */
+import { RuleBroken } from '#core/invariants/checks.js';
+import { PropertyBroken } from '../invariants/index.js';
+import type { Replica } from '../state-machines.js';
+import type { World } from '../world.js';
+
+export interface Goal {
+  /** The process, or the group of processes, that must reach the goal. */
+  readonly name: string;
+  /** Throws `RuleBroken` until the goal is reached. */
+  readonly check: () => void;
+}
+
+/** A prime, so that the checks do not keep step with heartbeats. */
+const CHECK_EVERY_MS = 23;
+
+/**
+ * Runs until each goal was reached once. They need not hold at the same moment, because pings and keep-alives go on.
+ * Throws `PropertyBroken` with the rule of a goal that is still missed after `withinMs`.
+ */
+export function mustReach(
+  world: World,
+  property: string,
+  withinMs: number,
+  goals: readonly Goal[],
+): void {
+  const deadline = world.now + withinMs;
+  for (const goal of goals) {
+    for (let rule = findBrokenRule(goal); rule !== null; rule = findBrokenRule(goal)) {
+      if (world.now >= deadline)
+        throw new PropertyBroken(
+          property,
+          `after ${withinMs} ms, ${goal.name} still breaks this rule: ${rule}`,
+        );
+      world.run(world.now + CHECK_EVERY_MS);
+    }
+  }
+}
+
+/** The same goal for each member that has lost nothing. */
+export function forEachMember(world: World, check: (replica: Replica) => void): Goal[] {
+  return world.soundMembers.map((node) => ({
+    name: node.name,
+    check() {
+      if (node.replica === null) throw new RuleBroken('a member runs');
+      check(node.replica);
+    },
+  }));
+}
+
+function findBrokenRule(goal: Goal): string | null {
+  try {
+    goal.check();
+    return null;
+  } catch (error) {
+    if (error instanceof RuleBroken) return error.message;
+    throw error;
+  }
+}

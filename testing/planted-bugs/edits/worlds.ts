@@ -7,7 +7,7 @@ export type Course = PlanOverrides | 'over etcd';
 
 /** Runs one seed. Returns the report of the violation, or null. */
 export function violationOf(seed: number, course: Course = {}): string | null {
-  if (course === 'over etcd') return runOverEtcd(seed, { wire: etcdWire });
+  if (course === 'over etcd') return runOverEtcd(seed, { wire: etcdWire, note: () => undefined });
   const { failure } = run(seed, course);
   // The stack is left out, because the name of a function could match a symptom.
   return failure && `${failure.property}: ${failure.reason.replace(/\n\s+at .*/g, '')}`;

@@ -8,8 +8,8 @@ import type { Replica } from '../state-machines.js';
 import type { World } from '../world.js';
 import { forEachMember, mustReach, type Goal } from './goals.js';
 
-/** A request of a dead client may stay until its timeout, which is at most 30 s. */
-const REST_WITHIN_MS = 45_000;
+/** This is longer than a process needs to notice a dead connection, and shorter than the longest timeout of a call. */
+const REST_WITHIN_MS = 15_000;
 /** A run waits only for the end of sessions with such a short timeout, because idle time costs events too. */
 const SHORT_SESSION_MS = 2_000;
 const ORDINARY_DELAY_MS_MAX = 100;

@@ -30,6 +30,8 @@ const ROUNDS_PER_SNAPSHOT = 10;
 /** The leader compacts when the history is this much longer than its limit (docs/decisions.md#history). */
 const HISTORY_SLACK = 1.25;
 
+type Failure = Exclude<Settlement, { outcome: 'ok' }>;
+/** Makes these calls from one client, and runs until all have succeeded. */
 type Call = (...requests: readonly EncodedRequest[]) => void;
 
 export function mustStillWork(world: World): void {
@@ -71,20 +73,39 @@ function mustAnswer(
   clients: readonly ClientProcess[],
   requests: readonly EncodedRequest[],
 ): void {
+  let [failure] = makeCalls(world, clients, requests);
+  // The sessions of a flood stay until they expire.
+  if (failure?.code === 'too-many-sessions' && world.flooder !== null) {
+    world.run(world.now + 2 * world.plan.sessionTimeoutMs);
+    [failure] = makeCalls(world, clients, requests);
+  }
+
+  if (failure === undefined) return;
+  throw new PropertyBroken(
+    PROPERTY,
+    `a call fails without a fault: ${failure.code}, ${failure.message}`,
+  );
+}
+
+/** Runs until all calls have ended. Returns those that have failed. */
+function makeCalls(
+  world: World,
+  clients: readonly ClientProcess[],
+  requests: readonly EncodedRequest[],
+): Failure[] {
+  const failures: Failure[] = [];
   const goals = clients.map((client) => {
     let open = requests.length;
     const onSettled = (result: Settlement): void => {
       open -= 1;
-      if (result.outcome === 'ok') return;
-      throw new PropertyBroken(
-        PROPERTY,
-        `a call of ${client.name} fails without a fault: ${result.code} ${result.message}`,
-      );
+      if (result.outcome !== 'ok') failures.push(result);
     };
     for (const request of requests) client.probe(request, CALL_TIMEOUT_MS, onSettled);
     return { name: client.name, check: () => checkEqual('no call waits for its timeout', open, 0) };
   });
+
   mustReach(world, PROPERTY, DONE_WITHIN_MS, goals);
+  return failures;
 }
 
 function writeExpiringKeys({ plan }: World, call: Call): void {

@@ -42,6 +42,15 @@ export function checkSameMembers<T>(
   throw new RuleBroken(`${rule} (${String(missing.size)} missing, ${String(extra)} too many)`);
 }
 
+/** Throws `RuleBroken` unless each value is greater than the one before it. */
+export function checkAscending(rule: string, values: Iterable<number> | Iterable<string>): void {
+  let previous: number | string | null = null;
+  for (const value of values) {
+    check(rule, previous === null || previous < value);
+    previous = value;
+  }
+}
+
 /** Adds up one amount of each part. */
 export function sumOf<T>(parts: Iterable<T>, amountOf: (part: T) => number): number {
   let sum = 0;

@@ -14,6 +14,7 @@ import type { HistoryPosition, ChangesRead, Refused } from './types.js';
 import { revisionCompacted } from './refusal.js';
 import { DatabaseCursor } from './etcd-snapshot/export.js';
 import { SnapshotCursor } from './snapshot/snapshot-cursor.js';
+import { check, checkEqual } from '../invariants/checks.js';
 
 /** A snapshot or a long range that is being read. */
 interface OpenCursor {
@@ -184,5 +185,11 @@ export class History {
     // Without a quota, the free memory is unknown, so only the reserve applies.
     const freeBytes = quota === Infinity ? 0 : quota - usedBytes;
     return Math.max(freeBytes, Math.min(HELD_RESERVE_BYTES, quota * HELD_RESERVE_QUOTA_FRACTION));
+  }
+
+  checkAtRest(): void {
+    checkEqual('no cursor pins a revision', this.#cursors.size, 0);
+    check('no compacted version waits to be freed', !this.#hasWork);
+    this.#state.keyspace.checkAtRest(this.#oldestWatched);
   }
 }

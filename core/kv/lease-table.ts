@@ -14,6 +14,7 @@ import type { Handle } from './data/slabs.js';
 import { NO_LEASE, type ByteString, type KeyRange, type LeaseId, type LeaseView } from './types.js';
 import { exclusiveEnd } from './data/key-range.js';
 import type { WorkCounter } from './work.js';
+import { check, checkEqual, checkSameMembers } from '../invariants/checks.js';
 
 /** The memory of a lease at the leader, with its timer and the index of its keys, in bytes. */
 export const MEMORY_OF_LEASE = 1_000;
@@ -183,6 +184,42 @@ export class LeaseTable {
   /** Iterates over the leases as they are now, for a snapshot. Later grants and ends do not affect the iteration. */
   view(): Generator<LeaseView, undefined> {
     return listLeasesAsOf(this.#ordered, this.#ordered.length, this.#endedCount);
+  }
+
+  /** A deletion in progress (`isApplying`) detaches its keys before it removes them. */
+  checkInvariants(currentIds: readonly Handle[], isApplying: boolean): void {
+    const living = this.#ordered.filter(({ endOrder }) => endOrder === NOT_ENDED);
+    checkSameMembers(
+      'the list of leases has those that have not ended',
+      living,
+      this.#leases.values(),
+    );
+    check(
+      'ended leases do not pile up',
+      this.#ordered.length - living.length <= living.length + ENDED_LEASES_SLACK,
+    );
+
+    const leaseOf = (id: Handle): LeaseId => this.#items.get(id).newest.lease;
+    const attached = this.#attachedKeys.ids();
+    if (!isApplying) {
+      const expected = currentIds.filter((id) => leaseOf(id) !== NO_LEASE);
+      checkSameMembers(
+        'the attached keys are those with a lease or a deadline',
+        attached,
+        expected,
+      );
+    }
+    this.#attachedKeys.checkInvariants();
+    this.deadlines.checkInvariants(attached.filter((id) => isDeadline(leaseOf(id))));
+
+    const listed = [...this.#keysByLease.values()].flatMap((keys) => keys.ids());
+    const leased = attached.filter((id) => !isDeadline(leaseOf(id)));
+    checkSameMembers('the leases list the keys that have a lease', listed, leased);
+    for (const [lease, keys] of this.#keysByLease) {
+      check('only a living lease with keys has an index', this.#leases.has(lease) && keys.size > 0);
+      for (const id of keys.ids())
+        checkEqual('a lease lists only its own keys', leaseOf(id), lease);
+    }
   }
 }
 

@@ -66,6 +66,7 @@ describe('the store, compared with a dumb one', () => {
           expect(plain(applied)).toEqual(expected);
           seen.add(expected.kind === 'refused' ? expected.code : expected.kind);
           if (choices.flag()) store.freeCompacted(choices.below(3));
+          store.checkInvariants();
           expect([store.revision, store.compactedRevision]).toEqual([
             dumb.revision,
             dumb.compacted,
@@ -94,6 +95,10 @@ describe('the store, compared with a dumb one', () => {
         }
         const copy = storeFrom(store.lines(), dumb.index);
         expect([copy.hash(), copy.memory]).toEqual([store.hash(), store.memory]);
+
+        while (store.freeCompacted(100));
+        store.checkInvariants();
+        store.checkAtRest();
       }),
       { numRuns: sized(270, 270) },
     );
@@ -154,6 +159,10 @@ describe('the store, compared with a dumb one', () => {
         const copy = storeFrom(store.lines(), dumb.index);
         expect(copy.hash()).toBe(store.hash());
         expect(copy.sizes.historyBytes).toEqual(store.sizes.historyBytes);
+
+        while (store.freeCompacted(100));
+        store.checkInvariants();
+        store.checkAtRest();
       }),
       { numRuns: sized(100) },
     );

@@ -71,6 +71,7 @@ describe('an entry that takes several slices', () => {
           let applied = sliced.beginApply(index, text, null, 1);
           while (applied === null) {
             paused++;
+            sliced.checkInvariants();
             expect(sliced.appliedIndex).toBe(index - 1);
             expect(sliced.hash()).toBe(hash);
             expect(sliced.history.changesFrom(oldest, 9)).toEqual(history);

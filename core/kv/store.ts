@@ -51,6 +51,7 @@ import { hashLines } from './snapshot/state-hash.js';
 import { TXN_READ_KEYS_MAX } from './ranges/answer-reader.js';
 import { writeSentAsRead } from './refusal.js';
 import { TxnCursor } from './txn-cursor.js';
+import { check, checkEqual } from '../invariants/checks.js';
 
 /** The fields of a command that say when it was proposed, and for whom. */
 type Stamped = Pick<Write, 'timeMs' | 'user'>;
@@ -473,6 +474,25 @@ export class Store {
     const cursor = this.beginSnapshot();
     const next = (): string[] | null => cursor.next(LINES_PER_BATCH);
     for (let lines = next(); lines !== null; lines = next()) yield* lines;
+  }
+
+  /** Recounts the whole state, also while an entry is in progress. It visits each version of each key. */
+  checkInvariants(): void {
+    const { keyspace, leases, sessions, auth, members, quota } = this.#state;
+    keyspace.checkInvariants(this.isApplying);
+    leases.checkInvariants(keyspace.currentIds(), this.isApplying);
+    sessions.checkInvariants();
+    auth.logins.checkInvariants();
+
+    const capacities = [...members.values()].map(({ capacity }) => capacity || Infinity);
+    checkEqual('the quota is the capacity of the smallest member', quota, Math.min(...capacities));
+  }
+
+  checkAtRest(): void {
+    check('no entry is partly applied', !this.isApplying);
+    check('the store has its keys', !this.#areKeysDropped);
+    this.#state.sessions.checkAtRest();
+    this.history.checkAtRest();
   }
 }
 

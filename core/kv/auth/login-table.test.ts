@@ -30,6 +30,7 @@ test('a login that has ended takes no memory', () => {
   table.end(5);
   expect(table.all()).toHaveLength(2);
   table.end(7);
+  table.checkInvariants();
   expect([table.findByDigest('d7'), table.findByIndex(7)]).toEqual([undefined, undefined]);
   expect(table.withoutUser('ada').memory).toBe(0);
 });

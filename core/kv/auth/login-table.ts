@@ -3,6 +3,7 @@
  * The table has only the digest of each token, so a stolen data file is not enough to use a login.
  */
 import { binarySearch } from '../../collections/binary-search.js';
+import { checkAscending, checkEqual, checkSameMembers, sumOf } from '../../invariants/checks.js';
 
 export interface Login {
   /** The index of the log entry that began the login. This index is also the id of the login. */
@@ -100,6 +101,28 @@ export class LoginTable {
 
   #countUpTo(index: number): number {
     return binarySearch(0, this.#all.length, (at) => (this.#all[at] as Login).index > index);
+  }
+
+  checkInvariants(): void {
+    const all = this.#all;
+    checkAscending(
+      'the logins are in order',
+      all.map(({ index }) => index),
+    );
+    checkSameMembers('the index of digests has the logins', this.#byDigest.values(), all);
+    checkEqual(
+      'the memory of the logins is their sum',
+      this.#memory,
+      sumOf(all, estimateLoginMemory),
+    );
+
+    const listed = [...this.#byUser.values()].flatMap((logins) => [...logins]);
+    checkSameMembers('the index of users has the logins', listed, all);
+    checkSameMembers(
+      'only users with a login are listed',
+      this.#byUser.keys(),
+      all.map(({ user }) => user),
+    );
   }
 }
 

@@ -142,6 +142,7 @@ test('one entry deletes many keys in one revision, and in slices that no read se
   let applied = store.beginApply(store.appliedIndex + 1, '', expiry(5), 50);
   expect(applied).toBeNull();
   for (; applied === null; applied = store.continueApply()) {
+    store.checkInvariants();
     expect(store.workDone - workDone).toBeLessThan(100);
     expect(driver.pairs()).toHaveLength(200);
     workDone = store.workDone;

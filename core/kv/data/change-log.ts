@@ -11,8 +11,9 @@ import { startOf } from './history-position.js';
 import { binarySearch } from '../../collections/binary-search.js';
 import type { Handle } from './slabs.js';
 import { dataBytesOf } from './stored-pair.js';
-import type { ByteString, ChangesRead, HistoryChange, HistoryPosition } from '../types.js';
+import type { ByteString, ChangesRead, HistoryChange, HistoryPosition, Pair } from '../types.js';
 import { unitsOf, type WorkCounter } from '../work.js';
+import { check, checkEqual, checkSameMembers, sumOf } from '../../invariants/checks.js';
 
 /** The approximate size of an entry in this log, and of a version without key and value, in bytes. */
 export const BYTES_OF_ENTRY = 32;
@@ -289,6 +290,44 @@ export class ChangeLog {
   #findAfter(revision: number): number {
     return this.#findFrom(revision, Infinity);
   }
+
+  /** `ids` are the items of all current and deleted keys. A change after `revision` is still in progress. */
+  checkInvariants(ids: ReadonlySet<Handle>, compacted: number, revision: number): void {
+    const { length } = this.#revisions;
+    const inTrees: number[] = [];
+    let totalBytes = this.#removedBytes;
+    let compactedBytes = this.#removedBytes;
+    for (let index = this.#oldestIndex; index < length; index++) {
+      const changed = this.#changed.get(index);
+      if (changed === IN_TREES) inTrees.push(index);
+      else check('a change refers to a key in memory', ids.has(changed));
+      check('the changes are in order', this.#revisionAt(index) <= this.#revisionAt(index + 1));
+      totalBytes = this.#byteSums.get(index);
+      if (this.#revisionAt(index) <= compacted) compactedBytes = totalBytes;
+    }
+    checkSameMembers('each large deletion has its tree', this.#trees.keys(), inTrees);
+    checkEqual('the total bytes end at the last change', this.#totalBytes, totalBytes);
+    checkEqual(
+      'the compacted bytes end at the compacted revision',
+      this.#compactedBytes,
+      compactedBytes,
+    );
+    check(
+      'the next change to trim is in memory',
+      this.#oldestIndex <= this.#trimIndex && this.#trimIndex <= length,
+    );
+    check(
+      'the sorted keys belong to a change in memory',
+      (this.#sortCache?.revision ?? Infinity) >= this.oldestRevision,
+    );
+
+    const bytes = sumOf(ids, (id) => recountHistory(this.#items.get(id), compacted, revision));
+    checkEqual(
+      'the size of the history is the sum of its versions',
+      this.bytesBetween(compacted + 1, revision),
+      bytes,
+    );
+  }
 }
 
 function readChange(item: Item, revision: number, sub: number): HistoryChange {
@@ -299,4 +338,26 @@ function readChange(item: Item, revision: number, sub: number): HistoryChange {
     previous: before && isTombstone(before) ? null : before,
     sub,
   };
+}
+
+/** Returns the size of the item's changes after the revision `after`, up to and including `upTo`. */
+function recountHistory(item: Item, after: number, upTo: number): number {
+  let bytes = 0;
+  let previous: Pair | null = null;
+  for (let index = 0, count = item.versionCount; index < count; index++) {
+    const version = item.versionAt(index);
+    const { modRevision } = version;
+    check(
+      'the versions of a key are in order',
+      previous === null || previous.modRevision < modRevision,
+    );
+    if (after < modRevision && modRevision <= upTo) {
+      bytes += BYTES_OF_ENTRY;
+      if (isTombstone(version)) bytes += BYTES_OF_VERSION;
+      if (previous !== null && !isTombstone(previous))
+        bytes += BYTES_OF_VERSION + dataBytesOf(previous);
+    }
+    previous = version;
+  }
+  return bytes;
 }

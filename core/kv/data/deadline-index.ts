@@ -8,6 +8,7 @@ import type { Items } from './item.js';
 import { KeyIndex } from './key-index.js';
 import type { Handle } from './slabs.js';
 import type { StoredPair } from './stored-pair.js';
+import { checkSameMembers } from '../../invariants/checks.js';
 
 /** A sort key is the deadline in three characters of 16 bits, the highest first, and then the key. */
 const DEADLINE_LENGTH = 3;
@@ -64,5 +65,15 @@ export class DeadlineIndex {
     return id === this.#leaving?.id
       ? this.#leaving.deadlineMs
       : deadlineOf(this.#items.deadlineIdOf(id));
+  }
+
+  /** `expected` are the keys that have a deadline. */
+  checkInvariants(expected: readonly Handle[]): void {
+    checkSameMembers(
+      'the index of deadlines has the keys with a deadline',
+      this.#index.ids(),
+      expected,
+    );
+    this.#index.checkInvariants();
   }
 }

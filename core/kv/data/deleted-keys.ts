@@ -7,6 +7,8 @@
 import type { KeyIndex, KeyIterator } from './key-index.js';
 import type { Handle } from './slabs.js';
 import type { ByteString } from '../types.js';
+import { check } from '../../invariants/checks.js';
+import type { Items } from './item.js';
 
 /**
  * Each tree slows down lookups. So with n trees, only a deletion of more than n times this many keys adds another tree.
@@ -68,5 +70,21 @@ export class DeletedKeys {
   /** Returns one iterator over [from, to) for each tree. `ItemIterator` merges them. */
   walks(from: ByteString, to: ByteString | null): KeyIterator[] {
     return [this.#single, ...this.#trees].map((tree) => tree.walk(from, to));
+  }
+
+  /** Returns the ids of all trees. An id may occur several times. */
+  ids(): Handle[] {
+    return [this.#single, ...this.#trees].flatMap((tree) => tree.ids());
+  }
+
+  checkInvariants(items: Items): void {
+    this.#single.checkInvariants();
+    for (const id of this.#single.ids())
+      check('a key that exists again is not listed as deleted', items.get(id).deletedAt > 0);
+
+    for (const tree of this.#trees) {
+      tree.checkInvariants();
+      check('an empty tree of deleted keys is dropped', tree.size > 0);
+    }
   }
 }

@@ -238,6 +238,14 @@ export class Item {
     this.#slabs.free(this.id);
   }
 
+  /** Returns all blocks that the item owns. */
+  blocks(): Handle[] {
+    const list = this.#read(this.id, VersionLayout.older);
+    const blocks = list === NO_BLOCK ? [this.id] : [this.id, list];
+    for (let index = this.#olderCount - 1; index >= 0; index--) blocks.push(this.#handleAt(index));
+    return blocks;
+  }
+
   get #olderCount(): number {
     const list = this.#read(this.id, VersionLayout.older);
     return list === NO_BLOCK

@@ -78,6 +78,7 @@ describe.each([0, 127, 200])('KeyIndex, for keys with a common start of %i bytes
             } else if (map.delete(key) !== dumb.delete(key)) throw new Error(`deletion of ${key}`);
           }
         }
+        map.checkInvariants();
         expect(map.size).toBe(dumb.size);
         expect(walked(map, '', null)).toEqual(dumb.between('', null));
         for (const end of [keyOf(to), null]) {
@@ -102,9 +103,11 @@ describe.each([0, 127, 200])('KeyIndex, for keys with a common start of %i bytes
     ] as const) {
       const map = new NamedIndex();
       for (let i = 0; i < count; i++) map.set(keyOf((i * stride) % count), i);
+      map.checkInvariants();
       expect(map.size).toBe(count);
       expect(map.nodeCount).toBeLessThan(nodesMax);
       for (let i = 0; i < count; i++) if (i % 64 !== 0) map.delete(keyOf(i));
+      map.checkInvariants();
       expect(map.size).toBe(leaves);
       expect(map.nodeCount).toBeLessThan(0.08 * leaves);
     }
@@ -137,6 +140,7 @@ describe.each([0, 127, 200])('KeyIndex, for keys with a common start of %i bytes
             expect(taken.length).toBeLessThanOrEqual(limit);
             expect(taken.length === 0).toBe(all.length === 0);
           } else {
+            cut.checkInvariants();
             expect(walked(cut, '', null)).toEqual(all);
             expect([cut.size, cut.count('', null)]).toEqual([all.length, all.length]);
           }
@@ -146,6 +150,7 @@ describe.each([0, 127, 200])('KeyIndex, for keys with a common start of %i bytes
         }
         expect(walked(map, '', null)).toEqual(dumb.between('', null));
         expect(map.size).toBe(dumb.size);
+        map.checkInvariants();
         expect(map.count(keyOf(99), keyOf(433))).toBe(dumb.between(keyOf(99), keyOf(433)).length);
         expect([...dumb].every(([key, value]) => map.get(key) === value)).toBe(true);
       }),
@@ -160,6 +165,7 @@ describe.each([0, 127, 200])('KeyIndex, for keys with a common start of %i bytes
     for (let first = 0; first < 30 * cuts; first += 30) map.cut(keyOf(first), keyOf(first + 29));
     const left = Array.from({ length: cuts }, (_, at) => at * 30 + 29);
     expect(walked(map, '', null)).toEqual(left.map((number) => [keyOf(number), number]));
+    map.checkInvariants();
     expect(map.size).toBe(cuts);
     expect(map.nodeCount).toBeLessThan(0.15 * cuts);
   });

@@ -6,6 +6,7 @@
  */
 import { flatten } from '../text/conversions.js';
 import type { Handle } from './slabs.js';
+import { check, checkAscending, checkEqual, sumOf } from '../../invariants/checks.js';
 
 /** Gives the tree access to the keys, which it does not store itself. */
 export interface KeysOfItems {
@@ -208,7 +209,7 @@ export class KeyIndex {
 
   /** The number of nodes in the tree, which shows how full the nodes are. */
   get nodeCount(): number {
-    return countNodes(this.#root);
+    return listNodes(this.#root).length;
   }
 
   #findLeaf(key: string): Leaf {
@@ -249,6 +250,42 @@ export class KeyIndex {
     };
     leaf.next = right;
     return { separator: toSeparator(this.#items.keyOf(right.ids[0] as Handle)), right };
+  }
+
+  /** Returns all ids, in the order of their keys. */
+  ids(): Handle[] {
+    const ids: Handle[] = [];
+    for (const node of listNodes(this.#root)) if (node.kind === 'leaf') ids.push(...node.ids);
+    return ids;
+  }
+
+  checkInvariants(): void {
+    const keys = this.ids().map((id) => this.#items.keyOf(id));
+    checkEqual('the size of an index is the number of its keys', this.#size, keys.length);
+    checkAscending('the keys of an index are in order', keys);
+
+    let nextLeaf: Leaf | null = null;
+    for (const node of listNodes(this.#root).reverse()) {
+      check('no node of an index is too full', countSlots(node) <= FAN_OUT);
+      if (node.kind === 'branch') {
+        checkEqual(
+          'a branch counts the keys of its children',
+          node.size,
+          sumOf(node.children, countEntries),
+        );
+        checkEqual(
+          'a separator stands between two children',
+          node.separators.length,
+          node.children.length - 1,
+        );
+        continue;
+      }
+
+      check('each leaf links to the next one', node.next === nextLeaf);
+      for (const id of [...node.ids.slice(0, 1), ...node.ids.slice(-1)])
+        check('the separators lead to each leaf', this.#findLeaf(this.#items.keyOf(id)) === node);
+      nextLeaf = node;
+    }
   }
 }
 
@@ -384,9 +421,9 @@ function remove(items: KeysOfItems, node: Node, key: string, count: number): boo
   return true;
 }
 
-function countNodes(node: Node): number {
-  if (node.kind === 'leaf') return 1;
-  return node.children.reduce((sum, child) => sum + countNodes(child), 1);
+/** Returns the node and all nodes below it. The leaves come from left to right. */
+function listNodes(node: Node): Node[] {
+  return node.kind === 'leaf' ? [node] : [node, ...node.children.flatMap(listNodes)];
 }
 
 function countSlots(node: Node): number {

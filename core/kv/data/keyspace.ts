@@ -22,6 +22,7 @@ import type {
 } from '../types.js';
 import { BYTES_OF_UNIT, KEYS_DELETED_PER_UNIT, unitsOf, WorkCounter, type Steps } from '../work.js';
 import { exclusiveEnd } from './key-range.js';
+import { check, checkEqual, checkSameMembers, sumOf } from '../../invariants/checks.js';
 
 /** In place of a revision, this reads the newest state, including the changes of a revision in progress. */
 export const NEWEST = 0;
@@ -413,6 +414,62 @@ export class Keyspace {
     yield* restoreChanges(keyspace.#changes, compacted, keyspace.iterate('', null), counter);
     keyspace.#changes.compact(compacted);
     return keyspace;
+  }
+
+  /** Returns the items of the current keys. Unlike `iterate`, it counts no work. */
+  currentIds(): Handle[] {
+    return this.#live.ids();
+  }
+
+  /** `isApplying` says that a revision may be in progress. */
+  checkInvariants(isApplying: boolean): void {
+    const current = this.#live.ids();
+    const ids = new Set([...current, ...this.#deleted.ids()]);
+    const items = [...ids].map((id) => this.allItems.get(id));
+    this.allItems.slabs.checkInvariants(items.flatMap((item) => item.blocks()));
+    this.#live.checkInvariants();
+    this.#deleted.checkInvariants(this.allItems);
+    this.#changes.checkInvariants(ids, this.#compacted, this.#revision);
+    this.timeline.checkInvariants();
+
+    const existing = items.filter((item) => item.deletedAt === 0);
+    const visible = items.filter((item) => item.asOf(this.#revision) !== undefined);
+    checkEqual(
+      'the bytes of the store are the sum of its pairs',
+      this.#bytes,
+      sumOf(existing, (item) => item.bytes),
+    );
+    checkEqual('the number of keys is that of the newest revision', this.#size, visible.length);
+    check(
+      'oldest held <= compacted <= revision',
+      this.#oldestHeld <= this.#compacted && this.#compacted <= this.#revision,
+    );
+    if (isApplying) return;
+
+    checkSameMembers(
+      'the index has the keys that exist',
+      current,
+      existing.map((item) => item.id),
+    );
+    checkEqual('no change is newer than the revision', this.#changes.countAfter(this.#revision), 0);
+  }
+
+  /** `keepFrom` is the oldest revision that a watch needs. */
+  checkAtRest(keepFrom: number): void {
+    const { oldestRevision } = this.#changes;
+    check(
+      'the compacted changes that no watch needs are freed',
+      oldestRevision >= this.#compacted || oldestRevision >= keepFrom,
+    );
+
+    for (const id of [...this.#live.ids(), ...this.#deleted.ids()]) {
+      const item = this.allItems.get(id);
+      if (item.versionCount === 1) continue;
+      check(
+        'a version is freed with the change that replaced it',
+        item.versionAt(1).modRevision >= oldestRevision,
+      );
+    }
   }
 }
 

@@ -44,6 +44,7 @@ test('blocks keep their bytes while others are freed, swapped and moved; so do v
           expected.set(one, second).set(other, first);
         }
       }
+      slabs.checkInvariants(expected.keys());
       expect(
         [...expected].filter(([handle, bytes]) => !bytes.equals(viewOf(slabs, handle))),
       ).toEqual([]);
@@ -72,6 +73,7 @@ test('after overwrites and deletes of mixed sizes, the slabs are at most a quart
     expect(slabs.bytes).toBeLessThan(1.25 * slabs.usedBytes + 2 ** 20);
     expect(slabs.usedBytes).toBeLessThan(keyspace.memory + 10_000);
   }
+  keyspace.checkInvariants(false);
   finish(keyspace.remove({ key: '\0', end: '\0' }, keyspace.revision + 1));
   keyspace.skipTo(keyspace.revision + 2);
   while (keyspace.freeCompacted(1_000, Infinity));

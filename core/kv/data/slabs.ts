@@ -9,6 +9,7 @@
  */
 import { Column } from './column.js';
 import { unitsOf } from '../work.js';
+import { check, checkEqual, checkSameMembers, sumOf } from '../../invariants/checks.js';
 
 /** Identifies a block. No block has the handle 0. The handle of a freed block is used again. */
 export type Handle = number;
@@ -186,6 +187,66 @@ export class Slabs {
       this.#freeSlabIds.push(slab.id);
       this.#bytes -= slab.bytes.length;
     } else if (slab.usedBytes < slab.bytes.length * USED_FRACTION_MIN) this.#sparse.add(slab);
+  }
+
+  /** `owned` are the blocks that the callers still refer to. */
+  checkInvariants(owned: Iterable<Handle>): void {
+    const slabs = this.#slabs.filter((slab) => slab !== null);
+    checkEqual(
+      'the allocated bytes are the sum of the slabs',
+      this.#bytes,
+      sumOf(slabs, (slab) => slab.bytes.length),
+    );
+    checkEqual(
+      'the used bytes are the sum of the slabs',
+      this.#usedBytes,
+      sumOf(slabs, (slab) => slab.usedBytes),
+    );
+    checkEqual(
+      'a slab id is used or free',
+      slabs.length + this.#freeSlabIds.length,
+      this.#slabs.length,
+    );
+
+    const sparse = slabs.filter(
+      (slab) => slab !== this.#current && slab.usedBytes < slab.bytes.length * USED_FRACTION_MIN,
+    );
+    checkSameMembers('the sparse slabs wait to be emptied', this.#sparse, sparse);
+
+    const used = slabs.flatMap((slab) => this.#recountBlocks(slab));
+    checkSameMembers('each block has one owner', owned, used);
+
+    const freeCount = this.#addresses.length - 1 - used.length;
+    let handle = this.#firstFreeHandle;
+    for (let count = 0; count < freeCount; count++) {
+      check('each unused handle is in the free list', handle !== NO_HANDLE);
+      handle = this.#addresses.get(handle);
+    }
+    checkEqual('the free list has only unused handles', handle, NO_HANDLE);
+  }
+
+  /** Returns the blocks of the slab that are in use. */
+  #recountBlocks(slab: Slab): Handle[] {
+    const handles: Handle[] = [];
+    let usedBytes = 0;
+    for (let at = slab.emptiedUpTo; at < slab.end;) {
+      const handle = slab.view.getUint32(at, true);
+      const start = at + HEADER_BYTES;
+      const end = start + lengthAt(slab, start);
+      if (handle !== NO_HANDLE) {
+        check(
+          'a handle leads to its block',
+          this.slabOf(handle) === slab && this.startOf(handle) === start,
+        );
+        handles.push(handle);
+        usedBytes += end - at;
+      }
+      at = end;
+    }
+
+    checkEqual('the used bytes of a slab are the sum of its blocks', slab.usedBytes, usedBytes);
+    check('an empty slab is dropped', usedBytes > 0 || slab === this.#current);
+    return handles;
   }
 }
 

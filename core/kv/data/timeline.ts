@@ -8,6 +8,7 @@
  */
 import { binarySearch } from '../../collections/binary-search.js';
 import { Column } from './column.js';
+import { check, checkEqual, checkSameMembers } from '../../invariants/checks.js';
 
 /** A stamp applies from its revision up to the next stamp. `timeMs` counts from 1970. */
 export interface Stamp {
@@ -122,5 +123,33 @@ export class Timeline {
       const user = this.#users[this.#userIds.get(at)];
       yield { revision: this.#revisions.get(at), timeMs: this.#times.get(at), user };
     }
+  }
+
+  checkInvariants(): void {
+    const { length } = this.#times;
+    check('only compacted stamps are freed', this.#firstHeld <= this.#first);
+    checkEqual(
+      'each user of the timeline has one id',
+      this.#idsByUser.size,
+      this.#users.length - 1,
+    );
+    if (length === 0) return;
+
+    const stepsBack: number[] = [];
+    for (let at = this.#first + 1; at < length; at++) {
+      check('the stamps are in order', this.#revisions.get(at - 1) < this.#revisions.get(at));
+      if (this.#times.get(at) < this.#times.get(at - 1)) stepsBack.push(at);
+    }
+    checkSameMembers('the timeline knows where the clock went back', this.#stepsBack, stepsBack);
+    checkEqual(
+      'the last time is that of the newest stamp',
+      this.#lastMs,
+      this.#times.get(length - 1),
+    );
+    checkEqual(
+      'the last user is that of the newest stamp',
+      this.#lastUserId,
+      this.#userIds.get(length - 1),
+    );
   }
 }

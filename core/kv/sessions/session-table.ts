@@ -6,6 +6,7 @@
 import { upperBound } from '../../collections/binary-search.js';
 import { memoryOfAnswer, type StoredAnswer } from './stored-answer.js';
 import type { SessionView } from '../types.js';
+import { check, checkEqual, checkSameMembers, sumOf } from '../../invariants/checks.js';
 
 /** The maximum number of outstanding (unacknowledged) answers per session. */
 export const OUTSTANDING_MAX = 4096;
@@ -254,6 +255,47 @@ export class SessionTable {
     );
     this.#views.add(view);
     return view;
+  }
+
+  checkInvariants(): void {
+    const sessions = [...this.#sessions.values()];
+    const listed = this.#order.filter((opened) => this.#sessions.has(opened));
+    const ownIds = sessions.flatMap(({ session, opened }) => (session === opened ? [] : session));
+    checkSameMembers('the list of sessions has each open one', listed, this.#sessions.keys());
+    checkSameMembers('the index of ids has the open sessions', this.#openedById.keys(), ownIds);
+    check(
+      'ended sessions do not pile up',
+      this.#order.length - listed.length <= listed.length + ENDED_SESSIONS_SLACK,
+    );
+
+    for (const { answers, bytes, lowestAwaited } of sessions) {
+      const recounted = sumOf(answers.values(), ({ answer }) => memoryOfAnswer(answer));
+      checkEqual('the bytes of a session are the sum of its answers', bytes, recounted);
+      for (const sequence of answers.keys())
+        check('an acknowledged answer is removed', sequence >= lowestAwaited);
+    }
+    checkEqual(
+      'the bytes of all answers are the sum of the sessions',
+      this.#answerBytes,
+      sumOf(sessions, ({ bytes }) => bytes),
+    );
+
+    const owners = sessions.flatMap(({ owner }) => owner ?? []);
+    checkSameMembers('only owners of open sessions are counted', this.#countByOwner.keys(), owners);
+    checkEqual(
+      'each session counts once for its owner',
+      sumOf(this.#countByOwner.values(), (count) => count),
+      owners.length,
+    );
+    checkEqual(
+      'the bytes of the owners are the sum of their names',
+      this.#ownerBytes,
+      2 * owners.join('').length,
+    );
+  }
+
+  checkAtRest(): void {
+    checkEqual('no view of the sessions is open', this.#views.size, 0);
   }
 }
 

@@ -40,24 +40,44 @@ export function txn(
   return { kind: 'txn', compares, success, failure };
 }
 
+/** A recount visits the whole state, so it would slow down the tests with more memory than this, in bytes. */
+const RECOUNTED_MEMORY_MAX = 256 * 1024;
+/** `Driver` recounts after each of this many first entries, and then once in this many. */
+const ENTRIES_PER_RECOUNT = 61;
+
+function recountIfSmall(store: Store): void {
+  if (store.memory + store.history.overheadBytes <= RECOUNTED_MEMORY_MAX) store.checkInvariants();
+}
+
 /** Restores the state from the lines of a snapshot. Throws `SnapshotMalformed`. */
 export function storeFrom(lines: Iterable<string>, appliedIndex: number): Store {
   const restorer = new SnapshotRestorer();
   for (const line of lines) restorer.add(line);
-  return Store.restored(restorer, appliedIndex);
+
+  const store = Store.restored(restorer, appliedIndex);
+  recountIfSmall(store);
+  return store;
 }
 
 export const EVERYTHING: KeyRange = { key: '\0', end: '\0' };
 
 export class Driver {
   store: Store;
+  /** A test of a wrong rule expects its own symptom, so it gets no recounts. */
+  readonly #hasOwnRules: boolean;
 
   constructor(store: Store | StateRules = new Store()) {
     this.store = store instanceof Store ? store : new Store(store);
+    this.#hasOwnRules = !(store instanceof Store);
   }
 
   apply(command: Command): Applied {
-    return this.store.apply(this.store.appliedIndex + 1, encodeCommand(command));
+    const index = this.store.appliedIndex + 1;
+    const applied = this.store.apply(index, encodeCommand(command));
+
+    const isDue = index < ENTRIES_PER_RECOUNT || index % ENTRIES_PER_RECOUNT === 0;
+    if (isDue && !this.#hasOwnRules) recountIfSmall(this.store);
+    return applied;
   }
 
   /** Executes a write without a session. */

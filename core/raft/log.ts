@@ -12,6 +12,7 @@ import type {
   Term,
 } from './types.js';
 import { logIndex } from './types.js';
+import { check, checkEqual, checkSameMembers } from '../invariants/checks.js';
 
 /** The log as plain data. `RaftLog` describes the fields. */
 export interface LogState {
@@ -243,6 +244,31 @@ export class RaftLog {
     this.lastIndex = base.index;
     this.lastTerm = base.term;
     this.durableIndex = base.index;
+  }
+
+  checkInvariants(): void {
+    let lastIndex: number = this.base.index;
+    let lastTerm = this.base.term;
+    const changes: number[] = [];
+    for (const entry of this.entries) {
+      check('the terms of the log never decrease', entry.term >= lastTerm);
+      lastIndex += 1;
+      lastTerm = entry.term;
+      if (!('body' in entry)) continue;
+      checkEqual('each entry is at its index', entry.index, lastIndex);
+      if (entry.body.kind === 'membership') changes.push(entry.index);
+    }
+    checkEqual('the last index is that of the last entry', this.lastIndex, lastIndex);
+    checkEqual('the last term is that of the last entry', this.lastTerm, lastTerm);
+
+    // The oldest membership may come from a snapshot, which can be ahead of `base`.
+    const [oldest = 0, ...later] = this.memberships.map(({ index }) => index);
+    checkSameMembers(
+      'the memberships are those of the entries',
+      later,
+      changes.filter((index) => index > oldest),
+    );
+    checkEqual('the newest membership applies', this.membershipIndex, later.at(-1) ?? oldest);
   }
 }
 

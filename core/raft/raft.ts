@@ -23,6 +23,7 @@ import { loadState, dumpState, type RunningState } from './running-state.js';
 import { backoffFactor, timeoutFactor } from './election-timers.js';
 import { leaderDeadline } from './leader.js';
 import type { Progress } from './leader-state.js';
+import { entryBytes } from './log.js';
 import { applyChange } from './membership.js';
 import { changeBlockedReason } from './proposal.js';
 import { hasCommittedInTerm, readIndexRetryDue } from './read-index.js';
@@ -44,6 +45,7 @@ import type {
   Role,
   Term,
 } from './types.js';
+import { check, checkEqual, sumOf } from '../invariants/checks.js';
 
 /** What a leader knows about another member. The status of a node shows it. */
 export type PeerProgress = Readonly<
@@ -247,5 +249,30 @@ export class Raft {
     const retryDue = readIndexRetryDue(this.state);
     if (retryDue !== Infinity) running.push({ name: 'read-index-retry', due: retryDue });
     return running;
+  }
+
+  /** The recounts that cost too much for `invariants.ts`, which runs after each step. */
+  checkInvariants(): void {
+    const { log, leadership, commitIndex } = this.state;
+    log.checkInvariants();
+    if (leadership === null) return;
+
+    const bytes = sumOf(log.between(commitIndex, log.lastIndex), entryBytes);
+    checkEqual(
+      'the uncommitted bytes are the sum of the uncommitted entries',
+      leadership.uncommittedBytes,
+      bytes,
+    );
+
+    for (const { state, inflight, sending, matchIndex, nextIndex } of leadership.peers) {
+      const isInFlight = (last: LogIndex): boolean =>
+        state === 'replicate' && matchIndex < last && last < nextIndex;
+      check('a batch in flight is sent, and not acknowledged', inflight.every(isInFlight));
+      checkEqual(
+        'a follower gets a snapshot only in the state for it',
+        sending !== null,
+        state === 'snapshot',
+      );
+    }
   }
 }

@@ -42,6 +42,7 @@ import type {
   StorageEvent,
 } from './types.js';
 import { replaceFile } from './disk/file-operations.js';
+import { checkEqual } from '../invariants/checks.js';
 
 export interface StorageOptions {
   readonly rules: StorageRules;
@@ -348,6 +349,21 @@ export class Storage {
     this.#snapshots.adopt(contents);
     this.#snapshots.removeReplaced(now);
     return [{ type: 'snapshot-installed', snapshot: meta }];
+  }
+
+  /** Recounts the log and the snapshots. It visits each entry. */
+  checkInvariants(): void {
+    this.#log.checkInvariants(this.#snapshots.newestIndex);
+    this.#snapshots.checkInvariants();
+    this.#receiver.checkInvariants();
+  }
+
+  checkAtRest(): void {
+    checkEqual('the disk has completed all requests', this.#requests.waiting.size, 0);
+    checkEqual('the storage has reported all events', this.#queuedEvents.length, 0);
+    checkEqual('no snapshot is being received', this.#receiver.phase, null);
+    this.#log.checkAtRest(this.#snapshots.newestIndex);
+    this.#snapshots.checkAtRest();
   }
 }
 

@@ -53,4 +53,9 @@ export class DiskRequests {
       this.submit(lane, operation, at === last ? purpose : STEP),
     );
   }
+
+  /** The number of incomplete requests with one of these purposes. */
+  count(...purposes: Purpose['for'][]): number {
+    return [...this.waiting.values()].filter((purpose) => purposes.includes(purpose.for)).length;
+  }
 }

@@ -12,6 +12,7 @@ import { TAIL_BYTES, encodeUtf8 } from '../sealed-line.js';
 import { StoredEntry, type PieceLines, createLazyEntry } from './stored-entry.js';
 import { binarySearch } from '../../collections/binary-search.js';
 import { concatenate } from '../../collections/concatenate.js';
+import { check, checkEqual, sumOf } from '../../invariants/checks.js';
 
 /** Short batches of lines share one buffer, the arena, to save allocations. */
 const ARENA_BYTES = 256 * 1024;
@@ -324,6 +325,23 @@ export class LogCache {
       }
     }
     return index - 1;
+  }
+
+  /** It reads no line, because that may need the disk. */
+  checkInvariants(): void {
+    let lastIndex = this.#base.index;
+    let bytes = 0;
+    for (const { first, starts } of this.#pieces) {
+      checkEqual('the cached lines have no gap', first, lastIndex + 1);
+      check('a cached piece has a line', starts.length > 1);
+      lastIndex += starts.length - 1;
+      bytes += (starts.at(-1) as number) - (starts[0] as number);
+    }
+    checkEqual('the log ends with its last cached line', this.last.index, lastIndex);
+    checkEqual('the cached bytes are the sum of the cached lines', this.#bytesInMemory, bytes);
+
+    const readBytes = sumOf(this.#recentlyRead.slice(1), countBytes);
+    check('the lines that were read back fit into their limit', readBytes <= this.#readBytesMax);
   }
 }
 

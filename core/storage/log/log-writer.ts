@@ -23,6 +23,7 @@ import {
 } from './segments.js';
 import type { Disk, DiskOperation, Owner } from '../types.js';
 import { syncDirectory } from '../disk/file-operations.js';
+import { check, checkAscending, checkEqual } from '../../invariants/checks.js';
 
 /** A note is usually written with the next entries. If no entries come for this time, the note is written alone. */
 const NOTE_DELAY_MS = 20;
@@ -327,5 +328,61 @@ export class LogWriter {
     const endsAtMarker =
       this.#markers[0] === this.#progress.submitted && active.first <= this.#progress.submitted;
     return endsAtMarker && active.size >= this.#segmentBytes / MARKER_SIZE_DIVISOR;
+  }
+
+  checkInvariants(snapshotIndex: number): void {
+    this.cache.checkInvariants();
+    this.#checkSegments(snapshotIndex);
+
+    const { durable, submitted, committed, noted, writing } = this.#progress;
+    const last = this.cache.last.index;
+    check('only durable lines are evicted', this.cache.evicted <= durable);
+    check('durable <= submitted <= last', durable <= submitted && submitted <= last);
+    check('noted commit <= commit <= last', noted.committed <= committed && committed <= last);
+    check('a note confirms only durable entries', noted.synced <= durable);
+    checkEqual(
+      'a submitted entry is durable or being written',
+      submitted,
+      Math.max(durable, writing ?? 0),
+    );
+    checkAscending('the markers are in the unwritten part of the log', [
+      submitted - 1,
+      ...this.#markers,
+      last + 1,
+    ]);
+    if (this.#requests.stopped) return;
+
+    const isWriting = writing !== null;
+    checkEqual(
+      'the disk has the one write of the log',
+      this.#requests.count('log-write'),
+      Number(isWriting),
+    );
+    check(
+      'entries wait only for a write or a cork',
+      submitted === last || isWriting || this.corked,
+    );
+  }
+
+  #checkSegments(snapshotIndex: number): void {
+    let lastIndex = this.#segments[0]?.after.index ?? Infinity;
+    check('no entry is missing between the snapshot and the log', lastIndex <= snapshotIndex);
+
+    for (const { first, offsets, size } of this.#segments) {
+      checkEqual('the segments have no gap', first, lastIndex + 1);
+      checkAscending('the lines of a segment are in order, and inside it', [...offsets, size]);
+      lastIndex += offsets.length;
+    }
+    checkEqual('the segments have the submitted entries', this.#progress.submitted, lastIndex);
+  }
+
+  checkAtRest(snapshotIndex: number): void {
+    const { durable, committed, noted, noteAt } = this.#progress;
+    checkEqual('the whole log is durable', durable, this.cache.last.index);
+    checkEqual('no note is due', noteAt, null);
+    check(
+      'a note or the snapshot records the commit index',
+      committed <= Math.max(noted.committed, snapshotIndex),
+    );
   }
 }

@@ -14,6 +14,7 @@ import type { DiskRequests } from '../disk/requests.js';
 import type { StorageRules } from '../rules.js';
 import type { Owner, StateReader, StorageEvent } from '../types.js';
 import { writePart, finishFile, syncOnTheWay } from '../disk/file-operations.js';
+import { check, checkEqual } from '../../invariants/checks.js';
 
 interface Incoming {
   readonly meta: SnapshotMeta;
@@ -192,6 +193,25 @@ export class SnapshotReceiver {
     this.#stateReader.begin?.();
     if (incoming === null || incoming.submittedBytes === 0) return;
     this.#requests.submit('snapshot', { op: 'remove', path: partialPath(incoming.meta) });
+  }
+
+  checkInvariants(): void {
+    if (this.#incoming === null) return;
+    const { meta, phase, storedBytes, submittedBytes, contents } = this.#incoming;
+    check(
+      'stored <= submitted <= size of the incoming snapshot',
+      storedBytes <= submittedBytes && submittedBytes <= meta.size,
+    );
+    checkEqual(
+      'a snapshot is received until it is verified',
+      phase === 'receiving',
+      contents === null,
+    );
+
+    const needsDisk = storedBytes < submittedBytes || phase === 'reading' || phase === 'renaming';
+    if (this.#requests.stopped || !needsDisk) return;
+    const requests = this.#requests.count('incoming-write', 'incoming-read', 'incoming-rename');
+    check('an incoming snapshot that waits for the disk has a request there', requests > 0);
   }
 }
 

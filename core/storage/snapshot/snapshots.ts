@@ -13,6 +13,7 @@ import type { StorageRules } from '../rules.js';
 import type { DiskOperation, Owner, SnapshotHash } from '../types.js';
 import { writePart, finishFile, syncDirectory, syncOnTheWay } from '../disk/file-operations.js';
 import { concatenate } from '../../collections/concatenate.js';
+import { check, checkEqual, sumOf } from '../../invariants/checks.js';
 
 /**
  * A marker is the log entry at which every node takes a snapshot. This type has the marker's position, and the
@@ -243,6 +244,36 @@ export class Snapshots {
     this.#updateDeadline();
     const operation = { op: 'read', path: snapshotPath(index), offset, length } as const;
     this.#requests.submit('snapshot', operation, { for: 'read', index, offset, token });
+  }
+
+  checkInvariants(): void {
+    let deadline = Infinity;
+    for (const [index, removableAt] of this.#removableAt) {
+      const isNeeded = index >= this.newestIndex || this.#keptIndexes.includes(index);
+      if (!isNeeded && removableAt < deadline) deadline = removableAt;
+    }
+    checkEqual('a replaced snapshot is due for removal', this.deadline, deadline);
+    check(
+      'the newest snapshot has a file',
+      this.newest === null || this.#removableAt.has(this.newest.index),
+    );
+
+    if (this.#inProgress === null) return;
+    const { marker, pendingParts, pendingBytes, isDiskBusy, isSourceDone } = this.#inProgress;
+    const bytes = sumOf(pendingParts, (part) => part.length);
+    checkEqual('the pending bytes of a snapshot are the sum of its parts', pendingBytes, bytes);
+    check('a snapshot in progress is newer than the saved one', marker.index > this.newestIndex);
+
+    if (this.#requests.stopped || !(isDiskBusy || isSourceDone)) return;
+    const requests = this.#requests.count('snapshot-write', 'snapshot-rename');
+    check('a snapshot that waits for the disk has a request there', requests > 0);
+  }
+
+  /** A replaced file may stay until `deadline`. */
+  checkAtRest(): void {
+    check('no snapshot is being written', this.#inProgress === null);
+    check('each saved snapshot is reported', this.#unreported === null);
+    checkEqual('no snapshot is kept for a follower', this.#keptIndexes.length, 0);
   }
 }
 

@@ -119,6 +119,7 @@ export class Storage {
   /** Puts the commit index into the next note (a log line with this node's progress), for use after a restart. */
   noteCommit(index: LogIndex): void {
     this.#log.noteCommit(index);
+    this.#receiver.discardIfCommitted(this.#log.committed);
   }
 
   /** The last entry that is committed and durable. Every later recovery finds it, in the log or in a snapshot. */

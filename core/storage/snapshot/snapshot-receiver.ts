@@ -186,6 +186,16 @@ export class SnapshotReceiver {
     return [{ type: 'snapshot-rejected', index, reason }, storedEvent(meta, 0)];
   }
 
+  /**
+   * Removes an incomplete snapshot whose entries are committed here. A new leader with a longer log may send entries
+   * instead of the remaining chunks. A complete file is left to `Storage`, because Raft waits for its result.
+   */
+  discardIfCommitted(commitIndex: number): void {
+    if (this.#incoming === null) return;
+    const { meta, submittedBytes } = this.#incoming;
+    if (meta.index <= commitIndex && submittedBytes < meta.size) this.#discardTransfer();
+  }
+
   #discardTransfer(): void {
     const incoming = this.#incoming;
     this.#incoming = null;

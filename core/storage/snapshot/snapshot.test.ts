@@ -198,6 +198,22 @@ test.each([1, 7, 64, 100_000])('rule 32: a transfer in parts of %i bytes is inst
   expect(snapshot).toEqual(savedIn(source));
 });
 
+test('a half-received snapshot is removed when the log of another leader has made it useless', () => {
+  const target = new StorageHarness(2);
+  const paths = (): string[] => target.disk.files().map(([path]) => path);
+  target.start();
+  transfer(withSnapshot(1), target, 100, 0, 500);
+  target.storage.append(commands(1, 10));
+
+  target.storage.noteCommit(logIndex(9));
+  target.settle();
+  expect(paths()).toContain(`${FILE}.part`);
+
+  target.storage.noteCommit(logIndex(10));
+  target.settle();
+  expect(paths()).not.toContain(`${FILE}.part`);
+});
+
 test('another leader goes on where one stopped; what does not fit is answered with what does', () => {
   const first = withSnapshot(1);
   const second = withSnapshot(2, undefined, 1);

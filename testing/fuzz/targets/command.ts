@@ -49,11 +49,14 @@ export const apply: Target<readonly string[]> = {
     for (const text of ['"open-session":{}', ...texts]) {
       const index = store.appliedIndex + 1;
       const applied = unlessRefused(() => store.apply(index, text), CommandMalformed);
+      store.checkInvariants();
       if (applied !== null && applied.kind !== 'refused') continue;
       refused += 1;
       if (applied !== null) checkMessage(applied.message);
     }
     while (store.freeCompacted(100));
+    store.checkInvariants();
+    store.checkAtRest();
     const lines = [...store.lines()];
     const restored = storeFrom(lines, store.appliedIndex);
     checkSame([...restored.lines()], lines, 'the state differs after it was restored');

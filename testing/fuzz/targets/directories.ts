@@ -1,6 +1,13 @@
 /** Whole data directories, as a start and `inspect` read them. */
 import fc from 'fast-check';
-import { compare, inspect, Refused, type Inspection, type Steps } from '#core/storage/index.js';
+import {
+  compare,
+  inspect,
+  Refused,
+  Storage,
+  type Inspection,
+  type Steps,
+} from '#core/storage/index.js';
 import {
   isRecovered,
   smallDirectories,
@@ -135,6 +142,7 @@ export const recovery: Target<Directory> = {
       () => `${commitIndex} committed of ${last}`,
     );
     for (const remark of found.remarks) checkMessage(remark);
+    new Storage({ submit: () => undefined }, found).checkInvariants();
     return 'accepted';
   },
 };

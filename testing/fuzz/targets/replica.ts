@@ -200,6 +200,8 @@ export const replica: Target<{ voters: number; messages: readonly Sent[] }> = {
       for (const sent of messages) if (!hear(living, sent)) refused += 1;
       const late = living.unanswered();
       holds(late.length === 0, () => `requests ${late.join(', ')} are never answered`);
+      const { raft, storage, store } = living.replica;
+      for (const part of [raft, storage, store]) part.checkInvariants();
     } catch (error) {
       // A node must stop if it sees two leaders in a term, or a conflict with committed entries.
       if (!(error instanceof InvariantBroken)) throw error;

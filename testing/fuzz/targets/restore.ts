@@ -49,6 +49,7 @@ export const restore: Target<{ lines: readonly string[]; commands: readonly stri
       checkSame(one, other, 'the same command gives another result');
     }
     while (store.freeCompacted(100));
+    store.checkInvariants();
     holds(store.hash() === again.hash(), () => 'two replicas of it differ');
     return 'accepted';
   },

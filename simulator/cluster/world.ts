@@ -11,6 +11,7 @@ import { Flooder } from './clients/flooder.js';
 import { Faults } from './faults/faults.js';
 import type { FaultEvent } from './faults/fault-context.js';
 import { Invariants, type InvariantsOptions } from './invariants/index.js';
+import { DataRecounts } from './invariants/data-recounts.js';
 import { KeyDeadlines } from './invariants/key-deadlines.js';
 import { LeaseTerms } from './invariants/lease-terms.js';
 import { Recounts } from './invariants/recounts.js';
@@ -73,6 +74,8 @@ export class World extends Simulation<WorldEvent> {
   readonly workload: Workload;
   private readonly observer: NodeObserver;
   private readonly recounts = new Recounts();
+  /** It is null if a test or a lesson replaces a rule, because that must show its own symptom. */
+  private readonly dataRecounts = Object.keys(this.rules).length === 0 ? new DataRecounts() : null;
   private readonly examineEveryMs: number;
   private movedAt: number | null = null;
 
@@ -194,6 +197,7 @@ export class World extends Simulation<WorldEvent> {
   protected override tell(process: Process, signal: Signal): void {
     super.tell(process, signal);
     this.recounts.stepped(process);
+    this.dataRecounts?.stepped(process);
   }
 
   protected handleOwn(event: WorldEvent): void {

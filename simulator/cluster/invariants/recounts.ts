@@ -19,7 +19,8 @@ export class Recounts {
   }
 }
 
-function recount({ name }: Process, checkInvariants: () => void): void {
+/** Runs the check, and reports a broken rule with the name of the process. */
+export function recount({ name }: Process, checkInvariants: () => void): void {
   try {
     checkInvariants();
   } catch (error) {

@@ -17,6 +17,7 @@ import type { Greeting } from './peer-links.js';
 import { NodePeers, type PeersOwner } from './peers.js';
 import { simulatedPasswords } from '../etcd-api/users.js';
 import { PropertyBroken } from '../invariants/index.js';
+import { checkSnapshotFiles } from '../invariants/snapshot-files.js';
 import { counterClientsOf } from '../plan.js';
 import { Process } from '../process.js';
 import type { WireMessage, Signal, Environment } from '../process.js';
@@ -202,6 +203,14 @@ export class SimulatedNode extends Process implements PeersOwner {
     const answer = this.peers.accept(greeting);
     stream.refusal = answer !== null && 'message' in answer ? answer : null;
     return answer !== null && 'message' in answer ? null : answer;
+  }
+
+  override checkAtRest(): void {
+    if (this.replica === null) return;
+    const { storage, store } = this.replica;
+    storage.checkAtRest();
+    store.checkAtRest();
+    checkSnapshotFiles(storage, this.disk);
   }
 
   protected boot(): void {

@@ -24,6 +24,7 @@ test('gives what a sorted list gives, whatever is added and taken out', () => {
           heap.remove(heap.first);
           list.shift();
         }
+        heap.checkInvariants();
         expect(heap.first).toBe(list[0]);
         expect(heap.size).toBe(list.length);
       });

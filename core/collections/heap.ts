@@ -2,6 +2,7 @@
  * A binary heap with the smallest key first. Items wait in the heap until a growing value, such as a time or a
  * revision, reaches their key. Entries store their index, so any entry can be removed. Equal keys keep their order.
  */
+import { check, checkEqual } from '../invariants/checks.js';
 
 /** The handle that `add` returns, and that `remove` takes. */
 export interface HeapEntry<Item> {
@@ -79,6 +80,14 @@ export class Heap<Item> {
       if (child === undefined || !isBefore(child, entry)) return;
       this.#placeAt(entry, child.index);
       this.#placeAt(child, index);
+    }
+  }
+
+  checkInvariants(): void {
+    for (const [index, entry] of this.#entries.entries()) {
+      const parent = this.#entries[Math.ceil(index / 2) - 1] ?? entry;
+      checkEqual('an entry of a heap knows its place', entry.index, index);
+      check('no entry of a heap is before its parent', parent.key <= entry.key);
     }
   }
 }

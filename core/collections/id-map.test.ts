@@ -37,6 +37,7 @@ test('does what a Map does, and goes through its ids in order', () => {
           model.has(id),
         ]);
       }
+      map.checkInvariants();
       const inOrder = [...model].sort(([a], [b]) => a - b);
       expect([...map]).toEqual(inOrder);
       expect([...map.values()]).toEqual(inOrder.map(([, value]) => value));

@@ -8,6 +8,7 @@
  * This map replaces its table only to grow. It uses open addressing with linear probing, and a deletion closes the gap
  * (Knuth, The Art of Computer Programming, vol. 3, 6.4, algorithms L and R).
  */
+import { check, checkEqual } from '../invariants/checks.js';
 
 /** The first table has 2^BITS_MIN slots. */
 const BITS_MIN = 3;
@@ -124,6 +125,18 @@ export class IdMap<Value> {
     this.#values = newValueTable(this.#bits);
     this.size = 0;
     for (const [id, value] of entries) this.set(id, value);
+  }
+
+  checkInvariants(): void {
+    checkEqual(
+      'the size of a map is the number of its ids',
+      this.size,
+      this.#ids.filter((id) => id !== FREE_SLOT).length,
+    );
+    for (const [slot, id] of this.#ids.entries()) {
+      if (id === FREE_SLOT) check('a free slot keeps no value', this.#values[slot] === undefined);
+      else checkEqual('the search for an id ends at its slot', this.#findSlot(id), slot);
+    }
   }
 }
 

@@ -20,6 +20,7 @@ test('finds exactly the ranges that contain a key, also after others were remove
       const map = new RangeMap<KeyRange>();
       for (const each of [...go, ...stay]) map.add(each, each);
       for (const each of go) map.delete(each, each);
+      map.checkInvariants();
 
       const found = map.containing(key);
 

@@ -5,6 +5,7 @@
  */
 import type { ByteString, KeyRange } from '../types.js';
 import { asPrefix, inRange } from '../data/key-range.js';
+import { check, checkEqual, checkSameMembers } from '../../invariants/checks.js';
 
 export class RangeMap<Value> {
   readonly #singleKeys = new Map<ByteString, Set<Value>>();
@@ -46,6 +47,20 @@ export class RangeMap<Value> {
     }
     for (const [value, range] of this.#otherRanges) if (inRange(key, range)) found.push(value);
     return found;
+  }
+
+  checkInvariants(): void {
+    for (const values of [...this.#singleKeys.values(), ...this.#prefixes.values()])
+      check('a range without values is removed', values.size > 0);
+
+    const lengths = [...this.#prefixes.keys()].map(({ length }) => length);
+    checkSameMembers('a lookup tries the lengths of the prefixes', this.#lengths.keys(), lengths);
+    for (const [length, count] of this.#lengths)
+      checkEqual(
+        'each prefix counts for its length',
+        count,
+        lengths.filter((each) => each === length).length,
+      );
   }
 }
 

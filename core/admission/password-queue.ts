@@ -134,6 +134,11 @@ export class PasswordQueue<Item extends Attempt> {
     }
   }
 
+  /** Returns the waiting attempts. */
+  list(): Item[] {
+    return [...this.#sources.values()].flatMap(({ users }) => [...users.values()].flat());
+  }
+
   /** Removes the waiting attempts for which `matches` is true, and returns them. */
   take(matches: (item: Item) => boolean): Item[] {
     const taken: Item[] = [];

@@ -99,6 +99,12 @@ export class History {
     this.#hasWork = true;
   };
 
+  /** Checks that each pin has an owner. A reader may have no pin, because `closeReaders` has ended it. */
+  checkPins(readers: readonly OpenCursor[], snapshotCount: number): void {
+    const others = [...this.#cursors].filter((cursor) => !readers.includes(cursor));
+    checkEqual('each pin belongs to a living reader or snapshot', others.length, snapshotCount);
+  }
+
   /** The snapshots in etcd's format that clients are downloading. */
   get downloads(): DatabaseCursor[] {
     return [...this.#cursors].filter((cursor) => cursor instanceof DatabaseCursor);

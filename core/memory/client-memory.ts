@@ -8,6 +8,7 @@
  * - The holder reports memory that is small or exists already, with `resize`. That never waits. If the pool overflows,
  *   the address that holds the most evictable memory loses a reservation.
  */
+import { check, checkEqual, checkSameMembers, sumOf } from '../invariants/checks.js';
 
 /** What memory is held for. An address has a share for each use, so a response never waits for its own request. */
 export const MEMORY_USES = [
@@ -69,7 +70,23 @@ class Account {
   readonly queues: Partial<Record<MemoryUse, Set<Entry>>> = {};
   readonly evictable = new Set<Entry>();
   evictableBytes = 0;
+
+  checkInvariants(): void {
+    check('an account holds memory or waits for it', this.bytes > 0 || this.waiterCount > 0);
+    const evictableBytes = sumOf(this.evictable, bytesOf);
+    checkEqual('an account counts its evictable bytes', this.evictableBytes, evictableBytes);
+    for (const { bytes } of this.evictable) check('an evictable entry holds memory', bytes > 0);
+
+    const waiters = Object.values(this.queues).flatMap((queue) => [...queue]);
+    checkEqual('an account counts its waiters', this.waiterCount, waiters.length);
+    for (const { waiter, isReleased, grantedBytes } of waiters) {
+      check('a queued reservation still waits', waiter !== null && !isReleased);
+      checkEqual('a waiter uses none of its share', grantedBytes, 0);
+    }
+  }
 }
+
+const bytesOf = ({ bytes }: Account | Entry): number => bytes;
 
 /** What the pool knows about a reservation. */
 interface Entry {
@@ -315,6 +332,34 @@ export class ClientMemory {
     let account = this.#accounts.get(address);
     if (account === undefined) this.#accounts.set(address, (account = new Account()));
     return account;
+  }
+
+  checkInvariants(): void {
+    const accounts = [...this.#accounts.values()];
+    for (const account of accounts) account.checkInvariants();
+
+    const granted = (use: MemoryUse): number =>
+      sumOf(accounts, ({ grantedBytes }) => grantedBytes[use] ?? 0);
+    const rule = 'the totals of the pool are the sums of its accounts';
+    checkEqual(rule, this.#bytes, sumOf(accounts, bytesOf));
+    checkEqual(rule, this.#grantedBytes, sumOf(MEMORY_USES, granted));
+    checkEqual(rule, this.#grantedInputBytes, sumOf(MEMORY_USES.filter(isInput), granted));
+    const bytesOfUses = sumOf(MEMORY_USES, (use) => this.bytesOf(use));
+    checkEqual('each byte of the pool has one use', bytesOfUses, this.#bytes);
+
+    const queues = accounts.flatMap((account) => Object.values(account.queues));
+    const withWaiters = queues.filter(({ size }) => size > 0);
+    checkSameMembers('the queues with waiters take turns', this.#queues, withWaiters);
+    check('the pool grants memory only during a call', !this.#isGranting);
+  }
+
+  /** The pool has no list of its reservations. So a caller that knows all of them passes them in. */
+  checkReservations(reservations: readonly Reservation[]): void {
+    const entries = reservations.filter((each) => each instanceof ClientMemory.#Reservation);
+    const grantedBytes = sumOf(entries, (entry) => entry.grantedBytes);
+    const rule = 'the used client memory is the sum of the living reservations';
+    checkEqual(rule, this.#bytes, sumOf(entries, bytesOf));
+    checkEqual(rule, this.#grantedBytes, grantedBytes);
   }
 }
 

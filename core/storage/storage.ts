@@ -127,6 +127,11 @@ export class Storage {
     return Math.min(this.#log.committed, this.#log.durable);
   }
 
+  /** The last entry that was appended. */
+  get lastEntry(): { readonly index: number; readonly term: number } {
+    return this.#log.cache.last;
+  }
+
   /** The last entry that is durable. */
   get durableIndex(): LogIndex {
     return logIndex(this.#log.durable);
@@ -200,6 +205,11 @@ export class Storage {
   /** The index and the checksum of the newest snapshot, or null if there is none. */
   get snapshotHash(): SnapshotHash | null {
     return this.#snapshots.newest;
+  }
+
+  /** How far this node's own snapshot has come. */
+  get snapshotPhase(): Snapshots['phase'] {
+    return this.#snapshots.phase;
   }
 
   /** Gives up the snapshot that is being written. The older snapshot and the log stay. */

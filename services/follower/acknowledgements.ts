@@ -8,6 +8,7 @@ import type { Store } from '#core/kv/index.js';
 import type { LogPosition, Raft } from '#core/raft/index.js';
 import type { Storage } from '#core/storage/index.js';
 import { replicationLimits, type ReplicaConfig } from '#services/node/replica-config.js';
+import { checkEqual } from '#core/invariants/checks.js';
 
 interface AcknowledgementDependencies {
   readonly config: Pick<ReplicaConfig, 'memory'>;
@@ -47,5 +48,11 @@ export class Acknowledgements {
     const index = storage.durableIndex;
     const term = raft.entryTerm(index);
     return term === null || index <= raft.durableIndex ? null : { index, term };
+  }
+
+  checkInvariants(): void {
+    if (this.#isDelayed) return;
+    const { raft, storage } = this.#dependencies;
+    checkEqual('Raft knows which entries are durable', raft.durableIndex, storage.durableIndex);
   }
 }

@@ -11,6 +11,7 @@ import { effectiveTimeoutMs, type Reply, type Request } from '#core/envelope/fra
 import { forwarderOf, type ConnectionId, type Network } from '#services/node/ports.js';
 import type { ReplicaConfig } from '#services/node/replica-config.js';
 import type { Origin, Replies } from '#services/node/requests/replies.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 
 type ForwardingConfig = Pick<ReplicaConfig, 'name' | 'seed' | 'readTimeoutMs'>;
 
@@ -110,6 +111,17 @@ export class Forwarding {
       if (!isAffected(request)) continue;
       this.#pending.delete(id);
       this.#replies.unknown(request.origin, reason);
+    }
+  }
+
+  listRequests(): Origin[] {
+    return Array.from(this.#pending.values(), ({ origin }) => origin);
+  }
+
+  checkInvariants(leader: NodeId | null): void {
+    for (const [id, { to }] of this.#pending) {
+      checkEqual('a forwarded request waits for the current leader', to, leader);
+      check('the id of a forwarded request is not used again', id < this.#nextId);
     }
   }
 }

@@ -8,6 +8,7 @@
  * applied. All times are in ms.
  */
 import type { NodeId } from '#core/raft/index.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 
 const PROBLEM_TEXTS = {
   'no-leader': () =>
@@ -163,5 +164,13 @@ export class LeaderContact {
     // If the leader has replied, the probe is late only because this node has not applied the index yet.
     if (isLate) return this.#readIndex === null ? 'leader-silent' : 'behind';
     return this.#isLagging ? 'behind' : null;
+  }
+
+  checkInvariants(leader: NodeId | null, term: number): void {
+    checkEqual("the contact follows Raft's leader", this.#leader, leader);
+    if (leader === null) check('only a known leader is confirmed', !this.#isConfirmed);
+    else checkEqual("the contact follows Raft's term", this.#term, term);
+    if (leader === this.#self)
+      check('a leader does not probe itself', this.isSettled && !this.#isLagging);
   }
 }

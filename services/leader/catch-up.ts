@@ -10,6 +10,7 @@ import type { NodeId, PeerProgress, Raft, SnapshotMeta } from '#core/raft/index.
 import type { Storage } from '#core/storage/index.js';
 import type { Ports } from '#services/node/ports.js';
 import { replicationLimits, type ReplicaConfig } from '#services/node/replica-config.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 
 export interface CatchUpDependencies {
   readonly config: Pick<ReplicaConfig, 'electionTimeoutMsMax' | 'trailingBytes' | 'memory'>;
@@ -173,6 +174,24 @@ export class CatchUp {
     const limit = Math.min(...eligibleSpeeds) / 2;
     const applies = limit < this.#demand && this.#limitedIntervals < LIMITED_INTERVALS_MAX;
     this.#writeRateMax = applies ? limit : Infinity;
+  }
+
+  checkInvariants(isLeader: boolean): void {
+    const isLimiting = this.#writeRateMax < Infinity;
+    if (isLimiting)
+      check(
+        'only a follower that is far behind limits writes',
+        [...this.#catchingUp.values()].includes('far'),
+      );
+    if (!isLeader)
+      checkEqual('only a leader tracks followers', this.#samples.size + this.#catchingUp.size, 0);
+  }
+
+  checkAtRest(): void {
+    const { raft } = this.#dependencies;
+    for (const { node, matchIndex } of raft.progress())
+      if (this.#catchingUp.has(node))
+        check('the help ends when a follower has caught up', matchIndex < raft.commitIndex);
   }
 }
 

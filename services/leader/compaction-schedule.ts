@@ -4,6 +4,7 @@
  * by the part of the memory quota that the current data leaves free. docs/decisions.md#history has the reasons.
  */
 import { RecentRevisions } from '#services/node/recent-revisions.js';
+import { check } from '#core/invariants/checks.js';
 
 export interface HistoryLimits {
   /** The number of past revisions that stay readable. It may be Infinity. */
@@ -99,6 +100,14 @@ export class CompactionSchedule {
   #targetForSize({ bytes, revisionLeaving }: HistoryView): number {
     const { bytesMax } = this.#limits;
     return bytes > bytesMax ? revisionLeaving(bytesMax / SLACK) : NO_TARGET;
+  }
+
+  /** Call it if all proposals are applied. */
+  checkNoneIsAwaited({ compactedRevision }: HistoryView): void {
+    check(
+      'a leader waits only for a compaction that is on its way',
+      this.#proposedRevision <= compactedRevision,
+    );
   }
 }
 

@@ -11,6 +11,7 @@ import {
   type Login,
   type SessionView,
 } from '#core/kv/index.js';
+import { check } from '#core/invariants/checks.js';
 import { CompactionSchedule, type HistoryLimits, type HistoryView } from './compaction-schedule.js';
 import { SnapshotSchedule, type SnapshotLimits, type LogGrowth } from './snapshot-schedule.js';
 import {
@@ -202,5 +203,21 @@ export class LeaderDuties {
   #planCompaction({ history }: LeaderView, now: number): Command[] {
     const revision = this.#compactions.poll(history, now);
     return revision === null ? [] : [compaction(revision, history.user)];
+  }
+
+  checkInvariants({ expiring, growth, history, lastIndex }: LeaderView): void {
+    for (const expiry of [this.sessions, this.leases, this.logins])
+      expiry.checkInvariants(expiring);
+    check('expiries wait only for an entry of the log', this.#expiriesHeldUntilIndex <= lastIndex);
+    if (growth.appliedIndex < lastIndex) return;
+
+    this.leases.checkNoneIsAwaited(expiring);
+    this.#snapshots.checkNoneIsAwaited(growth);
+    // The store refuses a compaction without a user if an entry before it enables authentication.
+    if (history.user === undefined) this.#compactions.checkNoneIsAwaited(history);
+  }
+
+  checkAtRest(state: LeaderView['expiring']): void {
+    for (const expiry of [this.sessions, this.leases, this.logins]) expiry.checkAtRest(state);
   }
 }

@@ -15,6 +15,7 @@ import type {
   SessionView,
 } from '#core/kv/index.js';
 import { Heap, type HeapEntry } from '#core/collections/heap.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 
 /** The id of a session, a lease or a login. Only a lease id can be a bigint. */
 type Id = number | bigint;
@@ -194,5 +195,37 @@ export class Expiry<State, Item> {
 
   #schedule(timer: Timer<Item>, checkAt: number): void {
     this.#timers.set(this.#kind.idOf(timer.item), this.#timersByCheckTime.add(checkAt, timer));
+  }
+
+  checkInvariants(state: State): void {
+    this.#timersByCheckTime.checkInvariants();
+    const rule = 'the heap of an expiry has each timer once';
+    checkEqual(rule, this.#timersByCheckTime.size, this.#timers.size);
+    for (const { index } of this.#timers.values()) check(rule, index >= 0);
+    checkEqual('Raft accepts or refuses expiries at once', this.#proposedTimers.length, 0);
+
+    const items = this.#kind.listAfter(state, null, Infinity);
+    const newCount = this.#kind.listAfter(state, this.#newestItem, Infinity).length;
+    for (const item of items.slice(0, items.length - newCount)) {
+      const timed = this.itemOf(this.#kind.idOf(item));
+      const hasTimer = timed !== undefined && this.#kind.endCommand(state, timed) !== null;
+      check('each session, lease and login that the leader has seen has a timer', hasTimer);
+    }
+  }
+
+  /** Call it if all proposals are applied, but not for sessions: a session may survive the command that ends it. */
+  checkNoneIsAwaited(state: State): void {
+    for (const { item: timer } of this.#timers.values())
+      if (timer.isEnding)
+        check(
+          'a leader waits only for an expiry that is on its way',
+          this.#kind.endCommand(state, timer.item) === null,
+        );
+  }
+
+  checkAtRest(state: State): void {
+    const unseen = this.#kind.listAfter(state, this.#newestItem, 1);
+    checkEqual('the leader sees each new session, lease and login', unseen.length, 0);
+    checkEqual('the timers of expired items are removed', this.#endingTimers.length, 0);
   }
 }

@@ -18,6 +18,7 @@ import type { Ports } from '#services/node/ports.js';
 import type { ReplicaConfig } from '#services/node/replica-config.js';
 import type { ReplicaCounters } from '#services/node/replica-counters.js';
 import { NODE_RULES } from '#services/node/rules.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 import type { CatchUp } from './catch-up.js';
 import { LeaderDuties, type LeaderView } from './duties.js';
 import type { MemberRecords } from './member-records.js';
@@ -201,5 +202,33 @@ export class Leadership {
       expiring: store,
       wallClockMs,
     };
+  }
+
+  /** These rules hold until `abandon`. */
+  checkInvariants(): void {
+    const { raft, catchUp, writes } = this.#dependencies;
+    const isLeader = raft.role === 'leader';
+    checkEqual('a node has duties exactly while it leads', this.#duties !== null, isLeader);
+    check(
+      'only a leader waits for its own entries',
+      isLeader || (!this.#needsEpoch && this.#latencySample === null),
+    );
+    this.#duties?.checkInvariants(this.#createView());
+
+    catchUp.checkInvariants(isLeader);
+    const isLimited = writes.throttle.rates.follower < Infinity;
+    checkEqual(
+      'the throttle has the limit that followers need',
+      isLimited,
+      catchUp.writeRateMax < Infinity,
+    );
+  }
+
+  checkAtRest(): void {
+    if (this.#duties === null) return;
+    const { raft, applier, catchUp, records } = this.#dependencies;
+    this.#duties.checkAtRest(applier.store);
+    catchUp.checkAtRest();
+    records.checkAtRest(raft.membership, applier.store);
   }
 }

@@ -8,6 +8,7 @@
 import type { Command, Member, Store } from '#core/kv/index.js';
 import { allMembers, type Membership, type NodeId } from '#core/raft/index.js';
 import type { ReplicaConfig } from '#services/node/replica-config.js';
+import { check } from '#core/invariants/checks.js';
 
 export class MemberRecords {
   readonly #config: ReplicaConfig;
@@ -45,6 +46,16 @@ export class MemberRecords {
       if (member === undefined || !needsUpdate(member, store.memberOf(node))) return [];
       return [{ kind: 'member', node, ...member }];
     });
+  }
+
+  /** Call it only on a leader. */
+  checkAtRest(membership: Membership, store: Store): void {
+    for (const node of allMembers(membership))
+      if (node === this.#config.nodeId || this.#peers.has(node))
+        check(
+          'the data directory of each connected member is recorded',
+          Boolean(store.memberOf(node)?.storeId),
+        );
   }
 }
 

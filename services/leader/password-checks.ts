@@ -21,6 +21,7 @@ import type { ConnectionId, PasswordResult, Ports } from '#services/node/ports.j
 import type { ReplicaConfig } from '#services/node/replica-config.js';
 import { validateRequest, wrongKindRefusal } from '#services/node/requests/validation.js';
 import type { Origin, Replies } from '#services/node/requests/replies.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 import type { Proposal, Proposals } from './proposals.js';
 
 interface PasswordDependencies {
@@ -225,5 +226,34 @@ export class PasswordChecks {
 
   #audit(user: string, address: string | undefined, refused: Refused | null): void {
     this.#dependencies.ports.audit?.(loginRecord(user, address || undefined, refused));
+  }
+
+  listWaiting(): Origin[] {
+    return this.#queue.list().map(({ origin }) => origin);
+  }
+
+  /** Returns the unanswered requests whose jobs run. */
+  listRunning(): Origin[] {
+    const jobs = [...this.#running.values()].filter(({ isAnswered }) => !isAnswered);
+    return jobs.map(({ pending }) => pending.origin);
+  }
+
+  checkInvariants(now: number): void {
+    if (this.#queue.size === 0) return;
+
+    const hasThreads = this.#dependencies.ports.passwords?.parallel !== 0;
+    check(
+      'waiting passwords are checked for timeouts soon',
+      this.#deadline <= now + TIMEOUT_CHECK_MS,
+    );
+    check(
+      'a password waits only for a thread or a pause',
+      !hasThreads || this.#running.size > 0 || this.#queue.resumeAt < Infinity,
+    );
+    check('a node wakes when the pause of a password ends', this.#deadline <= this.#queue.resumeAt);
+  }
+
+  checkAtRest(): void {
+    checkEqual('each job for a password ends', this.#running.size, 0);
   }
 }

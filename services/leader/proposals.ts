@@ -14,6 +14,7 @@ import { auditUnknown } from '#services/node/auth/audit.js';
 import type { Ports } from '#services/node/ports.js';
 import type { ReplicaCounters } from '#services/node/replica-counters.js';
 import type { Origin, Replies } from '#services/node/requests/replies.js';
+import { check, checkEqual, sumOf } from '#core/invariants/checks.js';
 
 /** The proposal of a client. It keeps the command, so that the leader need not decode its own entry. */
 export interface Proposal extends Origin {
@@ -170,6 +171,32 @@ export class Proposals {
       code: 'invalid',
       message: `nothing was written because of a bug; please report it: ${message}`,
     };
+  }
+
+  listRequests(): Proposal[] {
+    return [...this.#queuedProposals, ...this.#inLog.values()].filter((each) => each !== null);
+  }
+
+  checkInvariants(appliedIndex: number): void {
+    checkEqual(
+      'the two queues of proposals are parallel',
+      this.#queuedProposals.length,
+      this.#queuedEntries.length,
+    );
+    for (const [index] of this.#inLog)
+      check('no proposal waits for an applied entry', index > appliedIndex);
+
+    const proposals = this.listRequests();
+    const bytes = sumOf(proposals, (proposal) => proposal.bytes);
+    const openings = proposals.filter(({ command }) => command.kind === 'open-session');
+    const changes = proposals.filter(({ command }) => isMemberChange(command));
+    checkEqual('the proposed bytes are the sum of the proposals', this.#bytes, bytes);
+    checkEqual('the opening sessions are counted', this.#openingSessionCount, openings.length);
+    checkEqual(
+      'a proposed change of a member is noted',
+      Number(this.#hasMemberChange),
+      changes.length,
+    );
   }
 }
 

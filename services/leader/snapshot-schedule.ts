@@ -6,6 +6,7 @@
  * same.
  */
 import { WriteBudget } from '#core/storage/index.js';
+import { check } from '#core/invariants/checks.js';
 
 /** A snapshot is due when any one of these limits is reached. */
 export interface SnapshotLimits {
@@ -121,5 +122,13 @@ export class SnapshotSchedule {
     );
     const bytesMax = Math.max(this.#limits.bytesMax, bytesForState);
     return growth.commandsSinceMarker >= entriesMax || growth.bytesSinceMarker >= bytesMax;
+  }
+
+  /** Call it if all proposals are applied. */
+  checkNoneIsAwaited({ markerIndex }: LogGrowth): void {
+    check(
+      'a leader waits only for a marker that is on its way',
+      (this.#markerIndexAtProposal ?? -1) < markerIndex,
+    );
   }
 }

@@ -6,6 +6,7 @@
 import type { EffectOf, RaftEvent, Raft } from '#core/raft/index.js';
 import type { Storage, StorageEvent } from '#core/storage/index.js';
 import type { Network } from '#services/node/ports.js';
+import { checkEqual } from '#core/invariants/checks.js';
 
 export type ChunkRead = StorageEvent & { readonly type: 'snapshot-read' };
 
@@ -49,5 +50,9 @@ export class SnapshotSender {
     const message = { type: 'snapshot-chunk', term, snapshot, offset, data } as const;
     this.#network.send(to, { type: 'raft', message });
     return null;
+  }
+
+  checkAtRest(): void {
+    checkEqual('each read of a snapshot chunk ends', this.#reading.size, 0);
   }
 }

@@ -7,6 +7,7 @@
  */
 import type { Request } from '#core/envelope/frames.js';
 import type { Origin } from '#services/node/requests/replies.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 
 /** The background work that may limit the rate: this node's snapshot, and a follower that catches up. */
 type Cause = 'snapshot' | 'follower';
@@ -147,5 +148,24 @@ export class WriteThrottle {
   #remove(write: WaitingWrite): void {
     if (!this.#writes.delete(write)) this.#passing.delete(write);
     if (this.size === 0) this.#timeoutCheckAt = Infinity;
+  }
+
+  listRequests(): Origin[] {
+    return [...this.#passing, ...this.#writes].map(({ origin }) => origin);
+  }
+
+  checkInvariants(now: number): void {
+    check('the throttle lends no bytes', this.#earnedBytes >= 0);
+    check('the throttle never stops all writes', this.#bytesPerMs > 0);
+    if (this.size === 0)
+      checkEqual('an empty throttle has no timer', this.#timeoutCheckAt, Infinity);
+
+    if (this.#timeoutCheckAt <= now + TIMEOUT_CHECK_INTERVAL_MS) return;
+    for (const { expiresAt } of [...this.#passing, ...this.#writes])
+      check('the throttle notices each timeout soon', this.#timeoutCheckAt <= expiresAt);
+  }
+
+  checkAtRest(): void {
+    checkEqual('each limit on the rate of writes ends', this.#bytesPerMs, Infinity);
   }
 }

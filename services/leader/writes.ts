@@ -43,6 +43,7 @@ import { validateRequest, wrongKindRefusal } from '#services/node/requests/valid
 import type { Origin, Replies } from '#services/node/requests/replies.js';
 import type { RequestContext } from '#services/node/requests/request-context.js';
 import { NODE_RULES } from '#services/node/rules.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 import type { LeaderDuties } from './duties.js';
 import type { WaitingChange } from './member-changes.js';
 import { PasswordChecks } from './password-checks.js';
@@ -396,6 +397,42 @@ export class Writes {
     const waiting = [...this.throttle.takeIf(() => true), ...this.memberChanges];
     this.memberChanges.clear();
     return [...waiting.map(({ origin }) => origin), ...this.passwords.takeAll()];
+  }
+
+  /** Returns the requests that are dropped if their connection closes. */
+  listWaiting(): Origin[] {
+    const changes = Array.from(this.memberChanges, ({ origin }) => origin);
+    return [...this.throttle.listRequests(), ...changes, ...this.passwords.listWaiting()];
+  }
+
+  /** Returns the requests that continue if their connection closes. */
+  listRunning(): Origin[] {
+    return [...this.proposals.listRequests(), ...this.passwords.listRunning()];
+  }
+
+  checkInvariants({ store, duties }: RequestContext, now: number): void {
+    this.proposals.checkInvariants(store.appliedIndex);
+    this.passwords.checkInvariants(now);
+    this.throttle.checkInvariants(now);
+    check('a write passes the throttle only in its turn', this.#resumed === null);
+    check('a node wakes for the timeouts of writes', this.deadline <= this.throttle.timeoutCheckAt);
+
+    if (duties !== null) return;
+    const held = this.listWaiting().length + this.listRunning().length;
+    checkEqual('only a working leader holds writes', held, 0);
+  }
+
+  /** Call it if the node plans no immediate further event. */
+  checkNoneIsReady(context: RequestContext): void {
+    const rule = 'a node does not sleep while a write can continue';
+    check(rule, this.proposals.queued.length === 0);
+    if (context.caughtUp && !this.#isWindowFull(context))
+      check(rule, this.deadline <= this.throttle.nextTurnAt);
+  }
+
+  checkAtRest(): void {
+    this.passwords.checkAtRest();
+    this.throttle.checkAtRest();
   }
 }
 

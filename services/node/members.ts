@@ -25,6 +25,7 @@ import {
   allMembers,
 } from '#core/raft/index.js';
 import type { MemberDescription } from '#proto/generated/messages.js';
+import { check } from '#core/invariants/checks.js';
 import type { ReplicaConfig } from './replica-config.js';
 import { NODE_RULES, type NodeRules } from './rules.js';
 
@@ -191,6 +192,20 @@ export class Members {
         [storeId, recordedAt] = [entry.storeId, entry.index];
     }
     return { storeId, recordedAt };
+  }
+
+  checkInvariants(lastIndex: LogIndex): void {
+    for (const [peer, member] of this.#connected)
+      check('a connected peer is known by its last greeting', this.#greeted.get(peer) === member);
+
+    let previous = 0;
+    for (const { index } of this.#memberEntries) {
+      check(
+        'the noted entries about members follow the log',
+        previous < index && index <= lastIndex,
+      );
+      previous = index;
+    }
   }
 }
 

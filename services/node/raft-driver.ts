@@ -19,6 +19,7 @@ import type { RequestHandler } from './requests/request-handler.js';
 import type { CatchUpEvents } from './status/catch-up-events.js';
 import type { EntryEvents } from './status/entry-events.js';
 import { phrase } from '#core/events/phrase.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 
 export interface DriverDependencies {
   readonly ports: Pick<Ports, 'network' | 'report'>;
@@ -190,5 +191,24 @@ export class RaftDriver {
     if (role !== 'leader' && leadership.duties !== null) leadership.end();
     health.checkSoon(now);
     ports.report({ type: 'role', role, term, leader });
+  }
+
+  /** Each effect has reached its module. That does not hold after `resign`. */
+  checkInvariants(): void {
+    const { raft, storage, health } = this.#dependencies;
+    health.contact.checkInvariants(raft.leader, raft.term);
+
+    const rule = "the storage's log ends with the last entry of Raft";
+    checkEqual<number>(rule, storage.lastEntry.index, raft.lastIndex);
+    checkEqual<number>(rule, storage.lastEntry.term, raft.lastTerm);
+    check('Raft counts only synced entries as durable', raft.durableIndex <= storage.durableIndex);
+    const committed = Math.min(raft.commitIndex, storage.durableIndex);
+    checkEqual('the storage knows the commit index', storage.durablyCommitted, committed);
+  }
+
+  checkAtRest(): void {
+    const { raft } = this.#dependencies;
+    checkEqual('each entry becomes durable', raft.durableIndex, raft.lastIndex);
+    this.#snapshotSender.checkAtRest();
   }
 }

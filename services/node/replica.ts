@@ -72,7 +72,8 @@ import type { Shutdown } from './shutdown.js';
 import type { CatchUpEvents } from './status/catch-up-events.js';
 import type { EntryEvents } from './status/entry-events.js';
 import { buildState, buildStatus, type StatusView } from './status/status.js';
-import { createModules } from './wiring.js';
+import { checkModules, checkModulesAtRest } from './replica-checks.js';
+import { createModules, type Modules } from './wiring.js';
 
 export { describeReport } from './status/report-text.js';
 export type { ReplicaConfig, ReplicaRules } from './replica-config.js';
@@ -108,6 +109,7 @@ export class Replica {
   readonly counters = new ReplicaCounters();
   readonly #config: ReplicaConfig;
   readonly #ports: Ports;
+  readonly #modules: Modules;
   readonly #work: EventWork;
   readonly #backlog = new Backlog();
   readonly #requests: RequestHandler;
@@ -145,6 +147,7 @@ export class Replica {
       stepRaft: (event) => this.#step(event),
       now: () => this.#now,
     });
+    this.#modules = modules;
     this.cluster = modules.cluster;
     this.#memberChanges = modules.memberChanges;
     this.identity = identity;
@@ -312,6 +315,15 @@ export class Replica {
    */
   get caughtUp(): boolean {
     return this.raft.entryTerm(logIndex(this.store.appliedIndex)) === this.raft.term;
+  }
+
+  /** Only for tests. It assumes that no other code reserves memory in the pool for clients, or keeps a cursor open. */
+  checkInvariants(): void {
+    checkModules(this.#modules, this.#requestContext(), this.#now, this.deadline());
+  }
+
+  checkAtRest(): void {
+    checkModulesAtRest(this.#modules);
   }
 
   #beginEvent(now: number): void {

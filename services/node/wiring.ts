@@ -55,6 +55,8 @@ interface WiringDependencies {
   readonly now: () => number;
 }
 
+export type Modules = ReturnType<typeof createModules>;
+
 export function createModules(dependencies: WiringDependencies) {
   const { replica, config, recovered, ports, counters, backlog, stepRaft, now } = dependencies;
   const { identity, snapshotHash, entries, state } = recovered;
@@ -149,6 +151,7 @@ export function createModules(dependencies: WiringDependencies) {
     guardAgainstDivergence({ ports, raft, stepRaft, stateCheck, health, reads });
 
   return {
+    backlog,
     cluster,
     memberChanges,
     raft,

@@ -36,6 +36,11 @@ export class RangeMap<Value> {
     }
   }
 
+  values(): Value[] {
+    const sets = [...this.#singleKeys.values(), ...this.#prefixes.values()];
+    return [...sets.flatMap((values) => [...values]), ...this.#otherRanges.keys()];
+  }
+
   /** Returns the values whose range contains the key, in no particular order. */
   containing(key: ByteString): Value[] {
     const found = [...(this.#singleKeys.get(key) ?? [])];

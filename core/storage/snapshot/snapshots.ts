@@ -82,6 +82,12 @@ export class Snapshots {
     return this.newest?.index ?? 0;
   }
 
+  /** A snapshot reads its source, waits for its last writes, and then for the removal of the files that it replaces. */
+  get phase(): 'none' | 'encoding' | 'finishing' | 'cleaning' {
+    if (this.#inProgress !== null) return this.#inProgress.isSourceDone ? 'finishing' : 'encoding';
+    return this.#unreported === null ? 'none' : 'cleaning';
+  }
+
   /** Starts a snapshot of the state at the marker. `position` adds the log's checksum there, for the file's header. */
   startWriting(marker: Marker, position: ChainPosition, source: SnapshotSource): void {
     // Every snapshot at the same marker has the same state, so the snapshot in progress is enough.

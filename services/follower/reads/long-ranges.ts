@@ -27,6 +27,7 @@ import {
 import { ClientMemory, type Reservation } from '#core/memory/client-memory.js';
 import type { ConnectionId } from '#services/node/ports.js';
 import { addressOf } from '#services/node/requests/open-requests.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 import { type WaitingRead, hasCredit } from './pending-reads.js';
 
 /** If no range could continue, the next attempt comes after this time. */
@@ -315,6 +316,37 @@ export class LongRanges {
     this.#queueOfRead.delete(readKey(connection, id));
     if (open.length === 0 && waiting.size === 0) this.#queues.delete(key);
     return read;
+  }
+
+  listRequests(): WaitingRead[] {
+    return [...this.#queues.values()].flatMap((queue) =>
+      queue.listRanges().map(({ read }) => read),
+    );
+  }
+
+  listOpen(): Pick<OpenRange, 'reservation' | 'cursor'>[] {
+    return [...this.#queues.values()].flatMap(({ open }) => open);
+  }
+
+  checkInvariants(): void {
+    checkEqual('the index of ranges has no ended range', this.size, this.listRequests().length);
+    checkEqual('the open ranges are counted', this.#openCount, this.listOpen().length);
+
+    for (const queue of this.#queues.values()) {
+      const { open, waiting } = queue;
+      check('a queue of ranges is not empty', open.length + waiting.size > 0);
+      check('a caller has only a few open ranges', open.length <= OPEN_PER_CALLER_MAX);
+      if (waiting.size > 0 || open.some(hasCredit))
+        check('a range that can continue has a deadline', this.deadline < Infinity);
+      for (const { read, credit } of open)
+        check('a range stays within its credit', read.credit === 0 || credit >= 0);
+
+      for (const range of queue.listRanges()) {
+        const indexed = this.#queueOfRead.get(readKey(range.read.connection, range.read.id));
+        check('the index of ranges leads to the queue of each range', indexed === queue);
+        check('a queue expires no later than its ranges', queue.expiresAt <= timeoutAt(range));
+      }
+    }
   }
 }
 

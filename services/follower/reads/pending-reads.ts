@@ -10,6 +10,7 @@ import { Heap, type HeapEntry } from '#core/collections/heap.js';
 import { IdMap } from '#core/collections/id-map.js';
 import type { ConnectionId } from '#services/node/ports.js';
 import { NODE_RULES, type NodeRules } from '#services/node/rules.js';
+import { check, checkEqual, sumOf } from '#core/invariants/checks.js';
 
 export interface WaitingRead {
   readonly connection: ConnectionId;
@@ -207,6 +208,43 @@ export class PendingReads {
     if (waiters.size === 0) this.#revisionWaiters.delete(connection);
     this.#size -= 1;
     return read;
+  }
+
+  listRequests(): WaitingRead[] {
+    const reads = [...this.#openBatch.reads];
+    for (const batch of this.#unconfirmed.values()) reads.push(...batch.reads);
+    for (const batch of this.#confirmed) reads.push(...batch.reads.slice(batch.takenCount));
+    for (const waiters of this.#revisionWaiters.values())
+      for (const { byRevision } of waiters.values()) reads.push(byRevision.item);
+    return reads;
+  }
+
+  checkInvariants(): void {
+    checkEqual('the pending reads are counted', this.#size, this.listRequests().length);
+    for (const batch of [this.#openBatch, ...this.#unconfirmed.values(), ...this.#confirmed])
+      for (const { dueAt } of batch.reads)
+        check('a batch expires no later than its reads', batch.dueAt <= dueAt);
+
+    const waiterCount = sumOf(this.#revisionWaiters.values(), ({ size }) => size);
+    for (const heap of [this.#byRevision, this.#byTimeout]) {
+      heap.checkInvariants();
+      checkEqual('both heaps have the reads that wait for a revision', heap.size, waiterCount);
+    }
+    for (const { size } of this.#revisionWaiters.values())
+      check('only connections with waiting reads are listed', size > 0);
+  }
+
+  /** Call it if the node plans no immediate further event. */
+  checkNoneIsReady(appliedIndex: number, revision: number): void {
+    const rule = 'a node does not sleep while a read can continue';
+    check(rule, this.#openBatch.reads.length === 0);
+    check(rule, (this.#byRevision.first?.key ?? Infinity) > revision);
+    for (const { index, reads } of this.#confirmed)
+      check(rule, index > appliedIndex || reads.length === 0);
+  }
+
+  checkAtRest(): void {
+    checkEqual('each ReadIndex request ends', this.#unconfirmed.size, 0);
   }
 }
 

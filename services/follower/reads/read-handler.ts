@@ -38,6 +38,7 @@ import { validateRequest, wrongKindRefusal } from '#services/node/requests/valid
 import { SMALL_BYTES_MAX, type Replies } from '#services/node/requests/replies.js';
 import type { RequestContext } from '#services/node/requests/request-context.js';
 import { type NodeRules, NODE_RULES } from '#services/node/rules.js';
+import { check } from '#core/invariants/checks.js';
 import type { WatchMessage, WatchRead } from '../watches/watch-feed.js';
 import { Watches } from '../watches/watches.js';
 import { bytesOfPairs, isRange, LongRanges, stallTimeoutMs, type LongRead } from './long-ranges.js';
@@ -527,6 +528,41 @@ export class ReadHandler {
         this.#failUnexpectedly(read, error);
       }
     }
+  }
+
+  listRequests(): WaitingRead[] {
+    return [
+      ...this.#pending.listRequests(),
+      ...this.#postponed,
+      ...this.#longRanges.listRequests(),
+      ...this.watches.listRequests(),
+    ];
+  }
+
+  listOpenRanges(): ReturnType<LongRanges['listOpen']> {
+    return this.#longRanges.listOpen();
+  }
+
+  checkInvariants(now: number): void {
+    this.#pending.checkInvariants();
+    this.#longRanges.checkInvariants();
+    this.watches.checkInvariants();
+
+    if (this.#postponed.length > 0)
+      check('a postponed read is retried soon', this.deadline <= now + RETRY_MS);
+    for (const { deadline } of [this.#longRanges, this.watches])
+      check('a node wakes for its ranges and watches', this.deadline <= deadline);
+  }
+
+  /** Call it if the node plans no immediate further event. */
+  checkNoneIsReady(store: Store): void {
+    this.#pending.checkNoneIsReady(readableIndex(store), store.revision);
+    this.watches.checkNoneIsReady(store);
+  }
+
+  checkAtRest(): void {
+    this.#pending.checkAtRest();
+    this.watches.checkAtRest();
   }
 }
 

@@ -23,6 +23,7 @@ import {
 } from '#core/kv/index.js';
 import type { WaitingRead } from '../reads/pending-reads.js';
 import type { NodeRules } from '#services/node/rules.js';
+import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 
 export interface WatchRead extends WaitingRead {
   readonly operation: Watch;
@@ -360,6 +361,43 @@ export class WatchFeed {
     if (this.#activeTopics.get(name) === topic) this.#activeTopics.delete(name);
     else this.#futureTopics.delete(topic);
   }
+
+  /** `watches` are the open watches whose state names this feed. */
+  checkInvariants(watches: readonly OpenWatch[]): void {
+    const topics = [...this.#activeTopics.values(), ...this.#futureTopics];
+    const served = topics.flatMap((topic) => [...topic.watches]);
+    checkSameMembers('a feed serves each of its open watches once', served, watches);
+    checkSameMembers(
+      'the index by keys has the topics of the feed',
+      this.#topicsByKeyRange.values(),
+      topics,
+    );
+    this.#topicsByKeyRange.checkInvariants();
+
+    const sending = new Set(this.#sendQueue);
+    for (const topic of topics) checkTopic(topic, sending.has(topic));
+    for (const { from } of this.#activeTopics.values())
+      check('the feed has reached each active topic', !isBefore(this.#position, from));
+
+    for (const [topic, revision] of this.#partialRevisions) {
+      check('only living topics wait for the rest of a revision', topics.includes(topic));
+      const isComplete = revision < this.#position.revision;
+      check('a topic gets the end of a partial revision', !isComplete || sending.has(topic));
+    }
+  }
+}
+
+function checkTopic(topic: Topic, isQueued: boolean): void {
+  check('a topic has a watch', topic.watches.size > 0);
+  for (const { state, name } of topic.watches)
+    check('a watch is in the topic that it names', state === topic && name === topic.name);
+
+  checkEqual(
+    'exactly the queued topics have recipients',
+    topic.remainingRecipients !== null,
+    isQueued,
+  );
+  check('a topic with changes is queued', isQueued || topic.changes.length === 0);
 }
 
 /** A larger message counts as several. Otherwise one event could fill a connection beyond its limit. */

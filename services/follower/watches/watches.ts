@@ -12,6 +12,7 @@ import { isBefore, startOf, type HistoryPosition, type Store } from '#core/kv/in
 import { RecentRevisions } from '#services/node/recent-revisions.js';
 import type { ConnectionId } from '#services/node/ports.js';
 import { NODE_RULES, type NodeRules } from '#services/node/rules.js';
+import { check, checkEqual, sumOf } from '#core/invariants/checks.js';
 import {
   MESSAGE_BYTES,
   createMessage,
@@ -89,7 +90,7 @@ export class Watches {
   }
 
   tokens(): string[] {
-    return this.#listReads().flatMap(({ caller }) => caller.token ?? []);
+    return this.listRequests().flatMap(({ caller }) => caller.token ?? []);
   }
 
   /** When `next` is due if nothing changes before, in ms. */
@@ -167,7 +168,7 @@ export class Watches {
   }
 
   takeAll(): WatchRead[] {
-    const reads = this.#listReads();
+    const reads = this.listRequests();
     for (const connection of [...this.#open.keys()]) this.forget(connection);
     return reads;
   }
@@ -208,7 +209,7 @@ export class Watches {
     );
   }
 
-  #listReads(): WatchRead[] {
+  listRequests(): WatchRead[] {
     return [...this.#open.values()].flatMap((open) => [...open.values()].map(({ read }) => read));
   }
 
@@ -320,5 +321,64 @@ export class Watches {
     const { state } = watch;
     if (state.kind === 'served') state.feed.delete(watch, state);
     else this.#waiting[state.kind].delete(watch);
+  }
+
+  checkInvariants(): void {
+    const watches = [...this.#open.values()].flatMap((open) => [...open.values()]);
+    checkEqual('the open watches are counted', this.#size, watches.length);
+    for (const { size } of this.#open.values())
+      check('only connections with watches are listed', size > 0);
+    for (const watch of watches) this.#checkWatch(watch);
+
+    for (const feed of [this.#liveFeed, this.#catchUpFeed])
+      feed?.checkInvariants(
+        watches.filter(({ state }) => state.kind === 'served' && state.feed === feed),
+      );
+
+    const unserved = watches.filter(({ state }) => state.kind !== 'served');
+    const waitingCount = sumOf(Object.values(this.#waiting), ({ size }) => size);
+    checkEqual('only open watches without a feed wait', waitingCount, unserved.length);
+
+    const asking = watches.filter((watch) => this.#progressRequests.has(watch));
+    checkEqual('only open watches ask for progress', this.#progressRequests.size, asking.length);
+  }
+
+  #checkWatch(watch: OpenWatch): void {
+    const { read, state, credit, owesProgress } = watch;
+    check('a watch stays within its credit', read.credit === 0 || credit >= 0);
+    if (state.kind === 'noCredit')
+      checkEqual('a watch with credit does not wait for it', credit, 0);
+    if (state.kind === 'blocked')
+      check(
+        'a blocked watch is tried again',
+        this.#retryAt !== null && this.deadline <= this.#retryAt,
+      );
+
+    if (state.kind !== 'served')
+      check(
+        'a waiting watch is listed under its state',
+        this.#waiting[state.kind].get(watch) === state.next,
+      );
+    else if (state.feed !== this.#liveFeed)
+      check('the feed of a watch is running', state.feed === this.#catchUpFeed);
+    else if (owesProgress && hasCredit(watch))
+      check('a request for progress stays queued', this.#progressRequests.has(watch));
+  }
+
+  /** Call it if the node plans no immediate further event. */
+  checkNoneIsReady({ revision }: Store): void {
+    if (this.#size === 0) return;
+    const { behind, compacted } = this.#waiting;
+    const rule = 'a node does not sleep while a watch can continue';
+    check(rule, behind.size + compacted.size + this.#progressRequests.size === 0);
+    check(rule, this.#catchUpFeed === null && !this.#liveFeed.isSending);
+
+    if (this.#liveFeed.at.revision > revision) return;
+    check(rule, this.#gatherUntil !== null && this.deadline <= this.#gatherUntil);
+  }
+
+  checkAtRest(): void {
+    check('the watches have all their changes', this.#size === 0 || this.#work === 'none');
+    checkEqual('no watch stays blocked', this.#waiting.blocked.size, 0);
   }
 }

@@ -25,6 +25,7 @@ import { entryBytes } from './event-work.js';
 import { memoryOf, unitsPerSlice, type ReplicaConfig } from '../replica-config.js';
 import type { LeaderDuties } from '#services/leader/duties.js';
 import type { Writes } from '#services/leader/writes.js';
+import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 import type { Failure } from '../health/problems.js';
 import type { ReplicaCounters } from '../replica-counters.js';
 import { NODE_RULES } from '../rules.js';
@@ -198,6 +199,28 @@ export class Applier {
     this.#store = Store.restored(state, snapshot.index, config.rules?.state);
     this.#membership = snapshot.membership;
     this.#sinceMarker = createGrowthCounters(snapshot.index);
+  }
+
+  checkInvariants(raft: Pick<Raft, 'membershipAt' | 'snapshot'>): void {
+    const { appliedIndex, isApplying } = this.#store;
+    const logged = raft.membershipAt(logIndex(appliedIndex));
+    for (const part of ['voters', 'learners'] as const)
+      checkSameMembers(
+        'the applied membership is that of the log',
+        this.#membership[part],
+        logged[part],
+      );
+
+    const { markerIndex, commandsSinceMarker, bytesSinceMarker } = this.#sinceMarker;
+    const rule = 'the growth of the log is counted from the last marker';
+    check(rule, markerIndex >= (raft.snapshot?.index ?? 0));
+    check(rule, markerIndex + commandsSinceMarker <= appliedIndex + Number(isApplying));
+    checkEqual(rule, bytesSinceMarker > 0, commandsSinceMarker > 0);
+  }
+
+  checkAtRest(): void {
+    check('each committed entry is applied', !this.hasEntries);
+    check('a node that has dropped its keys gets new ones', !this.#store.areKeysDropped);
   }
 }
 

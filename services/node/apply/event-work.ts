@@ -80,6 +80,16 @@ export class EventWork {
   countReplies(units: number): void {
     this.#done.answered += units;
   }
+
+  /** Runs a check that reads the store, and leaves the counter as it was. */
+  withoutCounting(read: () => void): void {
+    const { total } = this.#counter;
+    try {
+      read();
+    } finally {
+      this.#counter.total = total;
+    }
+  }
 }
 
 export function totalWork(done: WorkDone): number {

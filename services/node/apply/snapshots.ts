@@ -14,6 +14,7 @@ import {
 } from '#core/raft/index.js';
 import { LineTooLong, type Storage } from '#core/storage/index.js';
 import type { CatchUp } from '#services/leader/catch-up.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 import { unitsPerSlice, type ReplicaConfig } from '../replica-config.js';
 import type { ReplicaCounters } from '../replica-counters.js';
 import type { StateCheck } from '../health/state-check.js';
@@ -196,5 +197,39 @@ export class Snapshots {
     storage.releaseLog(logIndex(Math.min(keepAfter, raft.durableIndex)));
     this.#snapshotAheadOfLog = raft.durableIndex < keepAfter ? snapshot : null;
     this.#releasableLater = keepAfter < beforeTail ? beforeTail : null;
+  }
+
+  /** The number of unfinished snapshots that still read the store. */
+  get cursorCount(): number {
+    const isReading = this.#dependencies.storage.snapshotPhase === 'encoding';
+    return Number(isReading) + Number(this.#waitingSnapshot !== null);
+  }
+
+  checkInvariants(): void {
+    const { raft, storage } = this.#dependencies;
+    if (!this.isWriting)
+      check(
+        'an ended snapshot leaves nothing behind',
+        this.#waitingSnapshot === null && this.#firstSliceAt === null,
+      );
+    if (this.#snapshotAheadOfLog !== null)
+      check(
+        'a snapshot waits only for entries that are not durable',
+        raft.durableIndex < this.#snapshotAheadOfLog.index,
+      );
+
+    // In this phase the file is complete, so the storage reports it even after `abandon`.
+    if (storage.snapshotPhase === 'cleaning') return;
+    checkEqual(
+      'the node and its storage agree on whether a snapshot is being written',
+      this.isWriting,
+      storage.snapshotPhase !== 'none',
+    );
+    checkEqual('Raft knows the newest snapshot', raft.snapshot?.index, storage.snapshotHash?.index);
+  }
+
+  checkAtRest(): void {
+    check('each snapshot ends', !this.isWriting);
+    checkEqual('the log that was kept for followers is released', this.#releasableLater, null);
   }
 }

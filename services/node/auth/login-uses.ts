@@ -9,6 +9,7 @@ import { emptyRequest, RequestKind } from '#core/envelope/frames.js';
 import { deriveLoginTimes, type LeaderConfig } from '#services/leader/duties.js';
 import type { Ports } from '../ports.js';
 import type { ReadHandler } from '#services/follower/reads/read-handler.js';
+import { check } from '#core/invariants/checks.js';
 import type { RequestContext } from '../requests/request-context.js';
 
 type Context = Pick<RequestContext, 'store' | 'duties' | 'leader'>;
@@ -71,5 +72,17 @@ export class LoginUses {
     const id = auth.logins.findByDigest(this.#ports.digest(token))?.index;
     if (id !== undefined) this.#loginIdCache.set(token, id);
     return id;
+  }
+
+  checkInvariants(now: number): void {
+    const tokenCount =
+      this.#reportedTokens.size + this.#loginIdCache.size + this.#reads.watches.tokens().length;
+    if (tokenCount > 0)
+      check(
+        'a period ends in time while logins are in use',
+        this.#periodEnd <= now + this.#times.reportMs,
+      );
+    for (const token of this.#reportedTokens)
+      check('a reported token was used in this period', this.#loginIdCache.has(token));
   }
 }

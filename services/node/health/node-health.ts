@@ -5,6 +5,7 @@
 import { type NodeId, type Raft, isQuorum } from '#core/raft/index.js';
 import { STATE_INTERVAL_MS } from '#core/envelope/frames.js';
 import { LeaderContact } from '#services/follower/leader-contact.js';
+import { check } from '#core/invariants/checks.js';
 import type { Founding } from '../founding.js';
 import { findRemoval, type PeerRefusal } from '../removal.js';
 import type { ReplicaConfig } from '../replica-config.js';
@@ -190,6 +191,11 @@ export class NodeHealth {
       (id) => id === this.#self || peers.some(({ node }) => node === id),
     );
     return isQuorum(active.length, voters.length);
+  }
+
+  checkAtRest(): void {
+    check('each probe of the leader ends', this.contact.isSettled);
+    check('a node at rest can check permissions', this.completeness.knowsRights);
   }
 }
 

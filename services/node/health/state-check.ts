@@ -6,6 +6,7 @@
  */
 import { type Membership, type NodeId, allMembers, isQuorum } from '#core/raft/index.js';
 import type { SnapshotHash } from '#core/storage/index.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 
 /** The state of this node differs from the state of another node. */
 export interface Difference {
@@ -138,6 +139,16 @@ export class StateCheck {
       if (found !== undefined) groups.set(found.hash, [...(groups.get(found.hash) ?? []), node]);
     }
     return groups;
+  }
+
+  checkInvariants(snapshotIndex: number | undefined): void {
+    checkEqual(
+      'a node compares the hash of its newest snapshot',
+      this.#ownHashes[0]?.index,
+      snapshotIndex,
+    );
+    for (const { length } of this.#hashesByNode.values())
+      check('a node keeps only the newest hashes', length <= HASHES_KEPT);
   }
 }
 

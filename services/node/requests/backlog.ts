@@ -4,8 +4,9 @@
  * sends heartbeats in between.
  */
 import type { Request } from '#core/envelope/frames.js';
+import { check } from '#core/invariants/checks.js';
 import type { ConnectionId } from '../ports.js';
-import { detachRequest } from './open-requests.js';
+import { detachRequest, type Requester } from './open-requests.js';
 
 /** The maximum number of requests that one event handles. That is a few ms of work, if the requests are small. */
 const REQUESTS_MAX = 1_024;
@@ -64,5 +65,20 @@ export class Backlog {
       handle(batch, request);
       this.#awaitsTick = count === REQUESTS_MAX || isBudgetSpent();
     }
+  }
+
+  listRequests(): Requester[] {
+    const received = this.#batches.flatMap(({ connection, requests }) =>
+      requests.map(({ id }) => ({ connection, id })),
+    );
+    return received.slice(this.#handledCount);
+  }
+
+  checkInvariants(): void {
+    const [first] = this.#batches;
+    check(
+      'the backlog continues within its first batch',
+      this.#handledCount < (first?.requests.length ?? 1),
+    );
   }
 }

@@ -19,6 +19,7 @@ import {
   type Caller,
   type Request,
 } from '#core/envelope/frames.js';
+import { check, checkSameMembers } from '#core/invariants/checks.js';
 import type { ConnectionId } from '../ports.js';
 
 /** Identifies a request at this node. */
@@ -102,6 +103,20 @@ export class OpenRequests {
 
   #find(connection: ConnectionId, id: number): OpenRequest | undefined {
     return this.#byConnection.get(connection)?.get(id);
+  }
+
+  /** `held` has the requests of all queues. `ofResponses` has the other reservations of the pool. */
+  checkInvariants(held: readonly Requester[], ofResponses: readonly Reservation[]): void {
+    const open: OpenRequest[] = [];
+    for (const requests of this.#byConnection.values()) {
+      check('only connections with open requests are listed', requests.size > 0);
+      for (const request of requests.values()) open.push(request);
+    }
+    const found = held.map(({ connection, id }) => this.#find(connection, id));
+    checkSameMembers('each open request of a node is in exactly one place', found, open);
+
+    this.memory.checkInvariants();
+    this.memory.checkReservations([...open.map(({ reservation }) => reservation), ...ofResponses]);
   }
 }
 

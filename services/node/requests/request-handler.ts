@@ -21,6 +21,8 @@ import { Writes } from '#services/leader/writes.js';
 import { LoginUses, LOGIN_REPORT_ID } from '../auth/login-uses.js';
 import { type ConnectionId, type Ports, forwarderOf, type PasswordResult } from '../ports.js';
 import { ReadHandler } from '#services/follower/reads/read-handler.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
+import type { Requester } from './open-requests.js';
 import { type ReplicaConfig, CLIENT_BOUNDS } from '../replica-config.js';
 import type { ReplicaCounters } from '../replica-counters.js';
 import { NODE_RULES, type NodeRules } from '../rules.js';
@@ -243,6 +245,52 @@ export class RequestHandler {
     }
     if (!stopping) return null;
     return { code: 'stopping', message: `${this.#name} is stopping; ask another node.` };
+  }
+
+  /** Call it after `endEvent`. `backlog` has the requests that are admitted and not handled yet. */
+  checkInvariants(context: RequestContext, now: number, backlog: readonly Requester[] = []): void {
+    const { reads, writes, forwarding, logins, replies } = this;
+    reads.checkInvariants(now);
+    writes.checkInvariants(context, now);
+    forwarding.checkInvariants(context.leader);
+    logins.checkInvariants(now);
+    this.#sessionLimit.checkInvariants(replies.open);
+
+    check('each event sends its replies', replies.isEmpty && replies.units === 0);
+    const reservations = reads.listOpenRanges().map(({ reservation }) => reservation);
+    replies.open.checkInvariants([...backlog, ...this.#listRequests()], reservations);
+    for (const watch of reads.watches.listRequests())
+      check('a cancelled watch ends at once', !replies.open.isCancelled(watch));
+
+    const { deadline } = this;
+    const rule = 'a node wakes for the deadlines of its requests';
+    for (const part of [writes, writes.passwords, logins]) check(rule, deadline <= part.deadline);
+    if (reads.waiting > 0 || reads.watches.size > 0) check(rule, deadline <= reads.deadline);
+    if (reads.waiting > 0 || forwarding.size > 0)
+      check(rule, deadline <= now + TIMEOUT_CHECK_INTERVAL_MS);
+  }
+
+  checkAtRest(): void {
+    checkEqual(
+      'only watches stay open at a node',
+      this.#listRequests().length,
+      this.reads.watches.size,
+    );
+    this.reads.checkAtRest();
+    this.writes.checkAtRest();
+  }
+
+  #listRequests(): Requester[] {
+    const { reads, writes, forwarding, replies } = this;
+    const running = writes
+      .listRunning()
+      .filter(({ connection, id }) => replies.open.has(connection, id));
+    return [
+      ...reads.listRequests(),
+      ...writes.listWaiting(),
+      ...running,
+      ...forwarding.listRequests(),
+    ];
   }
 }
 

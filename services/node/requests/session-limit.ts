@@ -5,6 +5,8 @@
  */
 import { RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
 import { OpenSessions, ConnectionSessions } from '#core/admission/open-sessions.js';
+import { check } from '#core/invariants/checks.js';
+import type { OpenRequests } from './open-requests.js';
 import type { ConnectionId } from '../ports.js';
 import type { Sender } from './backlog.js';
 
@@ -38,5 +40,11 @@ export class SessionLimit {
   /** Forgets a closed connection. */
   forget(connection: ConnectionId): void {
     this.#clients.delete(connection);
+  }
+
+  checkInvariants(open: Pick<OpenRequests, 'has'>): void {
+    for (const [connection, { placeholders }] of this.#clients)
+      for (const id of placeholders.keys())
+        check('only an open request reserves a session', open.has(connection, id));
   }
 }

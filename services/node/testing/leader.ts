@@ -123,6 +123,7 @@ export class LoneLeader {
       this.handler.reads.answer(this.#context, this.#now);
       this.handler.endEvent(this.#now);
     }
+    this.handler.checkInvariants(this.#context, this.#now);
     return this.#replies.splice(0);
   }
 
@@ -142,6 +143,7 @@ export class LoneLeader {
       handler.endEvent(this.#now);
     }
     this.#now = end;
+    handler.checkInvariants(this.#context, end);
     return this.#replies.splice(0);
   }
 

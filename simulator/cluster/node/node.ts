@@ -205,9 +205,15 @@ export class SimulatedNode extends Process implements PeersOwner {
     return answer !== null && 'message' in answer ? null : answer;
   }
 
+  override checkInvariants(): void {
+    // A test of a wrong rule expects its own symptom.
+    if (Object.keys(this.world.rules).length === 0) this.replica?.checkInvariants();
+  }
+
   override checkAtRest(): void {
     if (this.replica === null) return;
     const { storage, store } = this.replica;
+    this.replica.checkAtRest();
     storage.checkAtRest();
     store.checkAtRest();
     checkSnapshotFiles(storage, this.disk);

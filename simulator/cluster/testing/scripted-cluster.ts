@@ -116,6 +116,7 @@ export class ScriptedCluster {
 
   #toNode(id: number, event: ReplicaEvent): void {
     this.node(id).handle(event, this.#now);
+    this.node(id).checkInvariants();
   }
 
   #toProxy(id: number, event: RouterEvent): void {

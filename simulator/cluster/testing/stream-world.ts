@@ -140,6 +140,7 @@ class World {
       node.tick(this.now);
       node.reads.answer({ store: this.#store, duties: null, caughtUp: true }, this.now);
       node.endEvent(this.now);
+      node.reads.checkInvariants(this.now);
     }
     if (this.now >= this.#takeAt) {
       this.unread -= 1;

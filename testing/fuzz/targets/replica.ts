@@ -201,7 +201,7 @@ export const replica: Target<{ voters: number; messages: readonly Sent[] }> = {
       const late = living.unanswered();
       holds(late.length === 0, () => `requests ${late.join(', ')} are never answered`);
       const { raft, storage, store } = living.replica;
-      for (const part of [raft, storage, store]) part.checkInvariants();
+      for (const part of [living.replica, raft, storage, store]) part.checkInvariants();
     } catch (error) {
       // A node must stop if it sees two leaders in a term, or a conflict with committed entries.
       if (!(error instanceof InvariantBroken)) throw error;
@@ -229,6 +229,7 @@ function hear(living: ReplicaHarness, { from, bytes }: Sent): boolean {
     }
     living.streams.receive(CONNECTION, received);
   }
+  living.replica.checkInvariants();
   living.pass(STEP_MS);
   return true;
 }

@@ -1,0 +1,75 @@
+/**
+ * The checks of a whole node, for `Replica` (see `core/invariants/checks.ts`). Each module checks its own fields. This
+ * file calls the modules, and has the rules that span several of them. The store and the storage are checked apart,
+ * because their recounts cost more.
+ */
+import { check, checkEqual } from '#core/invariants/checks.js';
+import type { RequestContext } from './requests/request-context.js';
+import type { Modules } from './wiring.js';
+
+/** `now` is the time of the last event, and `deadline` that of the next tick, in ms. */
+export function checkModules(
+  modules: Modules,
+  context: RequestContext,
+  now: number,
+  deadline: number,
+): void {
+  const { backlog, requests, health, snapshots } = modules;
+  const { store, completeness } = context;
+  backlog.checkInvariants();
+  requests.checkInvariants(context, now, backlog.listRequests());
+
+  const readers = requests.reads.listOpenRanges().map(({ cursor }) => cursor);
+  store.history.checkPins(readers, snapshots.cursorCount);
+  if (store.areKeysDropped)
+    check('a state without its keys counts as incomplete', completeness.reason !== null);
+
+  if (health.failure === null) checkWorking(modules);
+  else checkFailed(modules);
+  if (deadline > now) checkSleep(modules, context, deadline);
+}
+
+export function checkModulesAtRest(modules: Modules): void {
+  const { backlog, requests, driver, applier, snapshots, leadership, health, work } = modules;
+  check('the backlog becomes empty', backlog.isEmpty);
+  for (const part of [requests, driver, applier, snapshots, health]) part.checkAtRest();
+  work.withoutCounting(() => leadership.checkAtRest());
+}
+
+/** A failure stops the modules in the middle of their work, so they agree with Raft only until then. */
+function checkWorking(modules: Modules): void {
+  const { raft, work } = modules;
+  modules.driver.checkInvariants();
+  modules.acknowledgements.checkInvariants();
+  modules.applier.checkInvariants(raft);
+  modules.snapshots.checkInvariants();
+  modules.stateCheck.checkInvariants(raft.snapshot?.index);
+  modules.members.checkInvariants(raft.lastIndex);
+  work.withoutCounting(() => modules.leadership.checkInvariants());
+}
+
+function checkFailed({ leadership, requests }: Modules): void {
+  check('a failed node has no duties', leadership.duties === null);
+  checkEqual('a failed node forwards nothing', requests.forwarding.size, 0);
+  checkEqual('a failed node has no watches', requests.reads.watches.size, 0);
+}
+
+/** A lost wake-up is otherwise hard to see, because the next heartbeat wakes the node anyway. */
+function checkSleep(modules: Modules, context: RequestContext, until: number): void {
+  const { backlog, requests, health, raft, storage, leadership, snapshots, applier } = modules;
+  const rule = 'a node wakes for the deadline of each module';
+  check('a node does not sleep while it has a backlog', backlog.isEmpty);
+  check(rule, until <= requests.deadline && until <= health.checkAt);
+  if (health.failure !== null) return;
+
+  check(rule, until <= raft.deadline() && until <= storage.deadline());
+  for (const { deadline } of [leadership, snapshots, health.contact])
+    check(rule, until <= deadline);
+
+  check(
+    'a node does not sleep while it can apply an entry',
+    !applier.hasEntries || applier.entriesAllowed === 0,
+  );
+  requests.reads.checkNoneIsReady(context.store);
+  requests.writes.checkNoneIsReady(context);
+}

@@ -13,6 +13,7 @@ function newInstall(store = new Store()) {
       ports: { report: () => undefined },
       counters: new ReplicaCounters(),
       stepRaft: ({ type }) => steps.push(type),
+      members: { onTruncated: () => undefined },
       reads: { abandonAll: () => undefined },
       health: { completeness: { onKeysDropped: () => undefined } },
       applier: { store, dropKeys: () => undefined, install: () => steps.push('state-replaced') },

@@ -9,6 +9,7 @@
 import { lacksRevisionOf, type SnapshotRestorer, type Store } from '#core/kv/index.js';
 import {
   LeaderLacksEntries,
+  logIndex,
   type LogIndex,
   type RaftEvent,
   type SnapshotMeta,
@@ -29,6 +30,7 @@ interface InstallDependencies {
     dropKeys(): void;
     install(snapshot: SnapshotMeta, state: SnapshotRestorer): void;
   };
+  readonly members: { onTruncated(from: LogIndex): void };
   readonly reads: { abandonAll(message: string): void };
   readonly health: { readonly completeness: { onKeysDropped(): void } };
 }
@@ -71,9 +73,11 @@ export class SnapshotInstall {
 
   /** Replaces the state, and lets Raft acknowledge the snapshot. */
   install(snapshot: SnapshotMeta): void {
-    const { stepRaft, applier, counters, ports } = this.#dependencies;
+    const { stepRaft, applier, members, counters, ports } = this.#dependencies;
     counters.snapshotsInstalled++;
     applier.install(snapshot, this.#incoming);
+    // The snapshot replaces the whole log, also the entries after its own index.
+    members.onTruncated(logIndex(snapshot.index + 1));
     stepRaft({ type: 'snapshot-installed', snapshot });
     const { index, size: bytes } = snapshot;
     ports.report({ type: 'snapshot', index, bytes, how: 'installed' });

@@ -133,7 +133,7 @@ export function createModules(dependencies: WiringDependencies) {
     catchUpEvents,
   });
   const snapshotInstall = new SnapshotInstall(
-    { config, ports, counters, stepRaft, applier, reads, health },
+    { config, ports, counters, stepRaft, applier, members, reads, health },
     incoming,
   );
   const acknowledgements = new Acknowledgements({ config, raft, storage, applier });

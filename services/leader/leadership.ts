@@ -106,6 +106,7 @@ export class Leadership {
   performDuties(now: number): void {
     if (this.#duties === null || this.#duties.postponeAfterPause(now)) return;
     const { raft, applier, records, writes, catchUp, counters, ports } = this.#dependencies;
+    records.noticeJoins(raft.progress());
     const memberCommands = records.takeCommands(raft.membership, applier.store);
     // After a restore, no keep-alive succeeds until a majority has received the data, which can take minutes.
     const isReplicatingRestore = applier.store.epochs.source !== undefined;

@@ -55,6 +55,20 @@ describe('records', () => {
     expect(store.memberOf(2)?.address).toBe('moved:2');
   });
 
+  test('a node that connected before it was added is recorded when it acknowledges entries', () => {
+    const { members, records } = newLeader(config);
+    const store = new Store();
+    members.onGreeting(TWO, said);
+    records.onGreeting();
+    records.takeCommands({ voters: [nodeId(1)], learners: [] }, store);
+
+    records.noticeJoins([{ node: TWO, matchIndex: logIndex(0) }]);
+    expect(records.takeCommands(all, store)).toEqual([]);
+
+    records.noticeJoins([{ node: TWO, matchIndex: logIndex(5) }]);
+    expect(records.takeCommands(all, store)).toContainEqual({ kind: 'member', node: 2, ...said });
+  });
+
   test('a new leader does not record the old directory of a node that was removed and added again', () => {
     const { members, records } = newLeader(config);
     const store = new Store();

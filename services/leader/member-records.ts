@@ -6,7 +6,13 @@
  * disk, and finds a member that has moved.
  */
 import type { Command, Member, Store } from '#core/kv/index.js';
-import { allMembers, type Membership, type NodeId } from '#core/raft/index.js';
+import {
+  allMembers,
+  isMember,
+  type Membership,
+  type NodeId,
+  type PeerProgress,
+} from '#core/raft/index.js';
 import type { ReplicaConfig } from '#services/node/replica-config.js';
 import { check } from '#core/invariants/checks.js';
 
@@ -15,6 +21,8 @@ export class MemberRecords {
   readonly #ownRecord: Member;
   readonly #peers: ReadonlyMap<NodeId, Member>;
   #mayBeOutdated = false;
+  /** The peers that were connected, but not members, when the records were last compared. */
+  #nonMembers: NodeId[] = [];
 
   /**
    * `storeId` is the id of this node's data directory. `peers` is a live view of the connected peers. Disconnected
@@ -37,10 +45,21 @@ export class MemberRecords {
     this.#mayBeOutdated = true;
   }
 
+  /**
+   * Call it before `takeCommands`. A peer that connected before it was added sends no second greeting. Its record is
+   * due when it acknowledges entries, because until then the greeting may be that of a process that has died.
+   */
+  noticeJoins(progress: readonly Pick<PeerProgress, 'node' | 'matchIndex'>[]): void {
+    for (const { node, matchIndex } of progress)
+      if (matchIndex > 0 && this.#nonMembers.includes(node)) this.#mayBeOutdated = true;
+  }
+
   /** Returns the commands for missing or outdated records. It returns each command only once. */
   takeCommands(membership: Membership, store: Store): Command[] {
     if (!this.#mayBeOutdated) return [];
     this.#mayBeOutdated = false;
+    this.#nonMembers = [...this.#peers.keys()].filter((peer) => !isMember(membership, peer));
+
     return allMembers(membership).flatMap((node): Command[] => {
       const member = node === this.#config.nodeId ? this.#ownRecord : this.#peers.get(node);
       if (member === undefined || !needsUpdate(member, store.memberOf(node))) return [];

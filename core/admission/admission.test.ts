@@ -85,6 +85,7 @@ class Server {
         .map(({ id }) => ({ ...emptyReply(id, Outcome.ok), more }));
       session.onReplies(replies);
       this.endRound();
+      session.checkInvariants();
       return replies.length;
     };
     return { ...seen, batchSizes, endedAt, session, send, answer };

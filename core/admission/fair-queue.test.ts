@@ -81,6 +81,7 @@ test('in any order of events, no address exceeds its share by more than one requ
         open.push({ ticket, address, bytes });
       for (const at of finished) open.splice(at % (open.length + 1), 1)[0]?.ticket.leave();
       if (endsRound) process.endRound();
+      process.queue.checkInvariants(open.map(({ ticket }) => ticket));
       const sizes = open
         .filter((request) => request.address === address && !request.ticket.isWaiting)
         .map((request) => request.bytes);

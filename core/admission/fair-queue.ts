@@ -7,6 +7,7 @@
  * turns of its event loop. Node reads megabytes from one caller in a turn, but accepts only one connection. So without
  * rounds, a flood of quick requests would make every turn long, and all other callers would wait for seconds.
  */
+import { check, checkEqual, checkSameMembers, sumOf } from '../invariants/checks.js';
 
 /**
  * An address may begin a request while its requests in progress take fewer bytes than this. So a single request of any
@@ -53,6 +54,21 @@ class Share {
     readonly lane: Lane,
     readonly address: string,
   ) {}
+
+  /** `entries` are the requests of this share that have not left. */
+  checkInvariants(entries: readonly Entry[]): void {
+    const begunBytes = sumOf(entries, ({ isWaiting, bytes }) => (isWaiting ? 0 : bytes));
+    checkEqual('a share counts its requests', this.usedBytes, begunBytes + this.finishedBytes);
+    check('an unused share is removed', this.usedBytes > 0);
+
+    const lines = [...this.lines.values()];
+    const inLines = lines.flatMap((line) => [...line]);
+    const waiting = entries.filter(({ isWaiting }) => isWaiting);
+    checkSameMembers('the lines of a share have its waiting requests', inLines, waiting);
+    for (const line of lines) check('an empty line is removed', line.size > 0);
+    if (lines.length > 0)
+      check('requests wait only in a full share', this.usedBytes >= SHARE_BYTES);
+  }
 }
 
 class Entry implements Ticket {
@@ -100,8 +116,7 @@ export class FairQueue {
 
   /** Whether any request waits for its turn. This visits the shares of all addresses. */
   get hasWaiting(): boolean {
-    const shares = Object.values(this.#shares).flatMap((lane) => [...lane.values()]);
-    return shares.some(({ lines }) => lines.size > 0);
+    return this.#listShares().some(({ lines }) => lines.size > 0);
   }
 
   /** Returns the ticket of a new request of this size. The request may begin at once, unless the ticket `isWaiting`. */
@@ -125,6 +140,36 @@ export class FairQueue {
    */
   afterTurns(task: () => void): void {
     this.#tasksAfterTurns.push(task);
+  }
+
+  /** `tickets` are all tickets that have not left. The queue itself knows only those that wait. */
+  checkInvariants(tickets: readonly Ticket[]): void {
+    const shares = this.#listShares();
+    const entriesByShare = new Map(shares.map((share): [Share, Entry[]] => [share, []]));
+    for (const entry of tickets.filter((ticket) => ticket instanceof Entry)) {
+      check('an open request has a share', !entry.hasLeft && entriesByShare.has(entry.share));
+      entriesByShare.get(entry.share)?.push(entry);
+    }
+    for (const [share, entries] of entriesByShare) share.checkInvariants(entries);
+
+    const finished = shares.filter(({ finishedBytes }) => finishedBytes > 0);
+    const bytes = sumOf(finished, ({ finishedBytes }) => finishedBytes);
+    checkSameMembers('the next round frees all finished requests', this.#sharesToFree, finished);
+    checkEqual('the fair queue counts its finished bytes', this.#finishedBytes, bytes);
+    checkEqual('the tasks of a round run in that round', this.#tasksAfterTurns.length, 0);
+    if (finished.some(({ lines }) => lines.size > 0))
+      check('a round ends if the next one has room for a waiting request', this.#isRoundEnding);
+  }
+
+  /** The shares of finished requests stay until a later load ends the round. */
+  checkAtRest(): void {
+    check('the next round has begun', !this.#isRoundEnding);
+    for (const { usedBytes, finishedBytes } of this.#listShares())
+      checkEqual('all requests of a share have finished', usedBytes, finishedBytes);
+  }
+
+  #listShares(): Share[] {
+    return Object.values(this.#shares).flatMap((lane) => [...lane.values()]);
   }
 
   readonly #leave = (entry: Entry): void => {

@@ -32,6 +32,7 @@ class Client extends ConnectionSessions {
 
   answered(id: number, session: number): void {
     this.sessionsOfAll.trackReply(this, opened(id, session));
+    this.sessionsOfAll.checkInvariants([this]);
   }
 }
 

@@ -3,6 +3,7 @@
  * address after its connection has closed. So a client that reconnects again and again can't use up the sessions of the
  * cluster. A session that was not used for `IDLE_MS_MAX` does not count, because it has expired or will expire soon.
  */
+import { check, checkEqual } from '../invariants/checks.js';
 import { RequestKind, type Reply, type Request } from '../envelope/frames.js';
 
 const NO_SESSION = 0;
@@ -72,6 +73,20 @@ export class OpenSessions {
     if (session === NO_SESSION) return;
     sessions.set(session, tracked);
     tracked.connection.sessionCount += 1;
+  }
+
+  /** It finds each connection that has a session. Name the open `connections` to check those without one too. */
+  checkInvariants(connections: readonly ConnectionSessions[] = []): void {
+    const counts = new Map(connections.map((connection) => [connection, 0]));
+    for (const sessions of this.#byAddress.values()) {
+      for (const [key, { connection }] of sessions) {
+        counts.set(connection, (counts.get(connection) ?? 0) + 1);
+        const isKnown = key > 0 || [...connection.placeholders.values()].includes(key);
+        check('a session has an id, or is being opened', isKnown);
+      }
+    }
+    for (const [{ sessionCount }, count] of counts)
+      checkEqual('a connection counts its sessions', sessionCount, count);
   }
 
   #reserveOrRefuse(

@@ -28,6 +28,7 @@ function run(queue: PasswordQueue<Guess>, from: number, until: number): Map<Gues
     now = guess === null ? queue.resumeAt : now + CHECK_MS;
     if (guess === null) continue;
     queue.done(guess, !guess.isRight, now);
+    queue.checkInvariants();
     ended.set(guess, now);
   }
   return ended;

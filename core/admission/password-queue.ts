@@ -7,6 +7,7 @@
  * - A repeat of the last wrong password causes no pause. Such a repeat comes from a client that still has an old
  *   password.
  */
+import { check, checkEqual, sumOf } from '../invariants/checks.js';
 
 export interface Attempt {
   readonly address: string;
@@ -153,6 +154,24 @@ export class PasswordQueue<Item extends Attempt> {
     }
     for (const item of taken) this.#countRemoval(item);
     return taken;
+  }
+
+  checkInvariants(): void {
+    for (const { users, size } of this.#sources.values()) {
+      const lists = [...users.values()];
+      const count = sumOf(lists, ({ length }) => length);
+      checkEqual('a source counts its waiting logins', size, count);
+      check('a source without logins is removed', count > 0);
+      for (const { length } of lists) check('a user without logins is removed', length > 0);
+    }
+
+    const total = sumOf(this.#sources.values(), ({ size }) => size);
+    checkEqual('the password queue counts its logins', this.#size, total);
+    check('the running password checks are limited', this.#running.size <= this.#concurrency);
+  }
+
+  checkAtRest(): void {
+    checkEqual('no password waits or is being checked', this.#size + this.#running.size, 0);
   }
 
   /**

@@ -7,6 +7,7 @@
  * cancellations and pings never wait. These control frames are counted: a client that sends more control frames than
  * its calls justify loses its connection.
  */
+import { check, checkEqual, sumOf } from '../invariants/checks.js';
 import { METHODS, methodWithNumber } from '../api/methods.js';
 import { TokenBucket } from '../collections/token-bucket.js';
 import {
@@ -170,6 +171,37 @@ export class StreamAdmission {
     this.#state = 'closing';
     this.#ports.after(ABANDONED_REQUEST_MS, () => this.#end());
     this.#flush();
+  }
+
+  /** The number of calls that were passed on, and have no result yet. */
+  get admittedCount(): number {
+    return this.#unanswered.size - this.#waitingCount + this.#streaming.size;
+  }
+
+  /** The places of this stream in the fair queue. */
+  get tickets(): Ticket[] {
+    const tickets = [...this.#unanswered.values()].map(({ ticket }) => ticket);
+    return tickets.filter((ticket) => ticket !== null);
+  }
+
+  get isOpen(): boolean {
+    return this.#state === 'open';
+  }
+
+  checkInvariants(): void {
+    const bytes = sumOf(this.#unanswered.values(), (call) => call.bytes);
+    const waiting = this.tickets.filter(({ isWaiting }) => isWaiting);
+    checkEqual('a stream counts its unanswered bytes', this.unansweredBytes, bytes);
+    checkEqual('a stream counts its waiting requests', this.#waitingCount, waiting.length);
+    check('a closed stream has no waiting request', this.isOpen || waiting.length === 0);
+    checkEqual('admitted frames are passed on in the same event', this.#batch.length, 0);
+    for (const id of this.#streaming)
+      check('a call with a message counts as answered', !this.#unanswered.has(id));
+  }
+
+  checkAtRest(): void {
+    check('a closed stream has ended', this.#state !== 'closing');
+    checkEqual('each request of a stream is answered', this.#unanswered.size, 0);
   }
 
   #end(): void {

@@ -5,6 +5,7 @@
  * A long range or a watch gets several messages before its result. Credit is the flow control of such calls: the number
  * of further messages that the server may send.
  */
+import { checkEqual, sumOf } from '../invariants/checks.js';
 import { emptyRequest, RequestKind, type Reply, type Request, type Welcome } from './frames.js';
 import { IdMap } from '../collections/id-map.js';
 import { copies } from '../protobuf/index.js';
@@ -127,6 +128,19 @@ export class OutgoingCalls<Call extends OutgoingCall> {
   /** Records the result of a call that is no longer open. */
   onLateResult(id: number): void {
     this.#withdrawn.delete(id);
+  }
+
+  checkInvariants(): void {
+    const unanswered = this.open.values().filter((call) => call.isUnanswered);
+    const bytes = sumOf(unanswered, (call) => call.bytes);
+    checkEqual('a connection counts its unanswered calls', this.unanswered, unanswered.length);
+    checkEqual('a connection counts the bytes of its calls', this.unansweredBytes, bytes);
+    checkEqual('frames leave in the event that made them', this.batch.length, 0);
+  }
+
+  checkAtRest(): void {
+    checkEqual('the server has answered each call', this.unanswered, 0);
+    checkEqual('the server has ended each withdrawn call', this.#withdrawn.size, 0);
   }
 
   #markAnswered(call: Call): void {

@@ -78,3 +78,12 @@ test('a client that connects again and again still has what it left open', () =>
   expect(connections(1, '10.0.0.2')).toEqual([true]);
   expect(connections(1, '10.0.0.1', 300_001)).toEqual([true]);
 });
+
+test('a session counts once if a wiped or restored cluster gives its id again', () => {
+  const client = new Client(new OpenSessions());
+  for (const id of [1, 2]) {
+    client.admits(open(id));
+    client.answered(id, 70);
+  }
+  expect(client.admits(open(3))).toBe(true);
+});

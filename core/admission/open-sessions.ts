@@ -71,6 +71,8 @@ export class OpenSessions {
     if (sessions === undefined || tracked === undefined) return;
     remove(sessions, key);
     if (session === NO_SESSION) return;
+    // A wiped or restored cluster uses the ids again.
+    remove(sessions, session);
     sessions.set(session, tracked);
     tracked.connection.sessionCount += 1;
   }

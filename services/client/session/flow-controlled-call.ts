@@ -9,6 +9,7 @@ import {
   type OutgoingCall,
   type StoredPosition,
 } from '#core/envelope/outgoing-calls.js';
+import { check } from '#core/invariants/checks.js';
 import type { NewCall } from './session-types.js';
 
 /** How many messages (about 256 KiB each) may be on their way, or unread by the caller. */
@@ -74,6 +75,16 @@ export abstract class FlowControlledCall implements OutgoingCall {
     if (free < WINDOW_MESSAGES / 2) return 0;
     this.#credit += free;
     return free;
+  }
+
+  /** This holds for a read or a watch that is in flight and not settled. */
+  checkCredit(): void {
+    const used = this.#credit + this.#unreadCount;
+    check('a call gets credit when half of its window is free', 2 * used > WINDOW_MESSAGES);
+    check(
+      'the credit of a call fits its window',
+      this.#unreadCount >= 0 && this.#credit <= WINDOW_MESSAGES,
+    );
   }
 
   /** Returns the credit for a new attempt. It is at least 1, because further grants wait for the first message. */

@@ -7,6 +7,7 @@
 import { METHODS } from '#core/api/methods.js';
 import { NO_BYTES, RequestKind } from '#core/envelope/frames.js';
 import type { OutgoingCalls } from '#core/envelope/outgoing-calls.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 import { byArrival, PendingCall, type SessionPurpose } from './pending-call.js';
 import { NO_SEQUENCE, NO_SESSION, type SessionConfig } from './session-types.js';
 import type { WriteSession } from './write-session.js';
@@ -170,6 +171,24 @@ export class SendQueue {
     this.#writes = this.#writes.filter(isPending);
     this.#reads = this.#reads.filter(isPending);
     this.#postponed = this.#postponed.filter(isPending);
+  }
+
+  /** All calls that wait and are not settled. */
+  get pendingCalls(): PendingCall[] {
+    return this.#renewals
+      .concat(this.#retries, this.#writes, this.#reads, this.#postponed)
+      .filter(isPending);
+  }
+
+  checkInvariants(): void {
+    for (const { attemptId } of this.pendingCalls)
+      checkEqual('a queued call has no attempt', attemptId, null);
+    for (const { sequence } of this.#writes)
+      checkEqual('a write gets its number when it leaves', sequence, NO_SEQUENCE);
+    for (const line of [this.#retries, this.#writes]) {
+      const isOrdered = line.every(({ order }, at) => order > (line[at - 1]?.order ?? 0));
+      check('writes and retries wait in the order of their arrival', isOrdered);
+    }
   }
 
   /** Gives a new write its number in the open session. If no session is open, asks for a session and returns false. */

@@ -18,6 +18,7 @@ import {
 } from '#core/envelope/frames.js';
 import { IdMap } from '#core/collections/id-map.js';
 import { OutgoingCalls } from '#core/envelope/outgoing-calls.js';
+import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 import { byArrival, PendingCall } from './pending-call.js';
 import { Dialer } from './dialer.js';
 import { Pings } from './pings.js';
@@ -186,6 +187,49 @@ export class ClientSession {
       this.#pingAt(),
       this.#replyDeadline(),
       this.#state === 'closing' ? this.#closeDeadline : Infinity,
+    );
+  }
+
+  /** Whether a connection is open, or is being dialled. */
+  get hasConnection(): boolean {
+    return this.#dialer.phase === 'up' || this.#dialer.phase === 'dialing';
+  }
+
+  checkInvariants(): void {
+    const calls = this.#calls.values();
+    const inFlight = this.#outgoing.open.values();
+    this.#outgoing.checkInvariants();
+    this.#queue.checkInvariants();
+    if (this.#state !== 'closed') this.#writeSession.checkInvariants(calls, inFlight);
+
+    const sent = inFlight.filter(({ purpose, isSettled }) => purpose === 'call' && !isSettled);
+    const placed = sent.concat(this.#queue.pendingCalls);
+    checkSameMembers('each unsettled call is either queued or in flight', placed, calls);
+    checkEqual('results are delivered in the event that made them', this.#settlements.length, 0);
+    for (const [id, call] of this.#outgoing.open)
+      checkEqual('a call knows its attempt', call.attemptId, id);
+    for (const call of sent) if (!call.isWrite) call.checkCredit();
+
+    const isUnused = inFlight.length === 0 && this.#pendingFailover === null;
+    check('calls and failovers end with their connection', this.#dialer.phase === 'up' || isUnused);
+    if (this.#state !== 'open')
+      checkEqual(
+        'a client drains until its last call ends',
+        this.#state === 'draining',
+        calls.length > 0,
+      );
+
+    if (this.#earliestDeadline <= this.#lastEventAt + EXPIRY_SCAN_MS_MIN) return;
+    for (const { deadline } of calls)
+      check('a client scans its calls when one expires', this.#earliestDeadline <= deadline);
+  }
+
+  checkAtRest(): void {
+    this.#outgoing.checkAtRest();
+    checkEqual('no call waits in the client', this.#queue.pendingCalls.length, 0);
+    check(
+      'the server has ended each settled call',
+      !this.#outgoing.open.some((call) => call.isSettled),
     );
   }
 

@@ -4,6 +4,7 @@
  * expired. The window is the range of sequence numbers whose answers the server must keep.
  */
 import { Outcome, type Caller, type Reply } from '#core/envelope/frames.js';
+import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 import type { PendingCall } from './pending-call.js';
 import type { SessionRules } from './session-rules.js';
 import { FIRST_SEQUENCE, NO_SEQUENCE, NO_SESSION } from './session-types.js';
@@ -167,6 +168,25 @@ export class WriteSession {
     if (call.session !== this.id || !this.#awaited.delete(call.sequence)) return;
     this.#abandoned.add(call.sequence);
     this.#advanceWindow();
+  }
+
+  checkInvariants(unsettled: readonly PendingCall[], inFlight: readonly PendingCall[]): void {
+    const known = [this.#openRequest, this.#keepAliveRequest].filter((call) => call !== null);
+    const sent = inFlight.filter(({ purpose }) => purpose === 'open' || purpose === 'keep-alive');
+    checkSameMembers('a session knows its own requests in flight', known, sent);
+    if (this.id === NO_SESSION) return;
+
+    const kept = [...this.#awaited, ...this.#abandoned];
+    const lowest = Math.min(this.#nextSequence, ...kept);
+    checkEqual('the window begins at the oldest needed answer', this.#lowestAwaited, lowest);
+    check('the window of a session is limited', this.#nextSequence <= lowest + this.#windowMax);
+
+    // Without this rule, a write leaves its number behind. The tests that break it must see the duplicate write.
+    if (!this.#rules.keepsNumberWhenResent()) return;
+    const own = unsettled.filter(({ session }) => session === this.id);
+    const numbers = new Set(own.map(({ sequence }) => sequence));
+    for (const sequence of this.#awaited)
+      check('a session awaits only unsettled writes', numbers.has(sequence));
   }
 
   /** A request of the session succeeded, so the session was alive when the request was sent. */

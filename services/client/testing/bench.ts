@@ -60,6 +60,7 @@ export class Bench {
 
   handle(event: SessionEvent): void {
     this.session.handle(event, this.now);
+    this.session.checkInvariants();
   }
 
   connected(overrides: { requestsMax?: number; bytesMax?: number; nodeId?: number } = {}): void {

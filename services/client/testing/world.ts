@@ -143,6 +143,7 @@ class World {
 
   handle(event: SessionEvent): void {
     this.session.handle(event, this.now);
+    this.session.checkInvariants();
     if (!this.dialled) return;
     this.dialled = false;
     this.isConnected = true;

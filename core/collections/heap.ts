@@ -27,6 +27,11 @@ export class Heap<Item> {
     return this.#entries[0];
   }
 
+  /** Iterates in no particular order. */
+  [Symbol.iterator](): Iterator<HeapEntry<Item>> {
+    return this.#entries.values();
+  }
+
   add(key: number, item: Item): HeapEntry<Item> {
     const entry = { key, item, order: ++this.#lastOrder, index: this.#entries.length };
     this.#entries.push(entry);

@@ -9,6 +9,7 @@
  */
 import { Heap } from '#core/collections/heap.js';
 import { RequestKind } from '#core/envelope/frames.js';
+import { check, checkEqual, sumOf } from '#core/invariants/checks.js';
 import type { PendingRequest } from './requests/pending-request.js';
 import { REQUEST_TYPES } from './requests/request-type.js';
 import type { RouterConfig } from './types.js';
@@ -105,6 +106,31 @@ export class ElectionQueue {
     const removed = LINES.flatMap((name) => this.#lines[name].removeUnless(shouldStay));
     for (const pending of removed) this.remove(pending);
     return removed;
+  }
+
+  /** All waiting requests, in any order. */
+  get requests(): PendingRequest[] {
+    return LINES.flatMap((name) => [...this.#lines[name]].map(({ item }) => item));
+  }
+
+  checkInvariants(): void {
+    for (const name of LINES) {
+      this.#lines[name].checkInvariants();
+      for (const entry of this.#lines[name]) {
+        const { item } = entry;
+        check(
+          'a queued request knows its place',
+          item.queueEntry === entry && lineOf(item) === name,
+        );
+        check('a queued request has no node and no result', item.node === null && !item.isSettled);
+        check('a queued request expires by its deadline', item.expiresAt <= item.deadline);
+      }
+    }
+
+    const { requests } = this;
+    const bytes = sumOf(requests, (pending) => pending.bytes);
+    checkEqual('the election queue counts its requests', this.#length, requests.length);
+    checkEqual('the election queue counts its bytes', this.#bytes, bytes);
   }
 }
 

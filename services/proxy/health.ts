@@ -15,6 +15,7 @@
  */
 import { Stopwatch } from '#core/failure-detector/stopwatch.js';
 import { NodeRole, type NodeState, type Welcome } from '#core/envelope/frames.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 import { AdaptiveTimeout, FixedTimeout, PolledTimeout, type NodeTimeout } from './node-timeout.js';
 import { InFlightRequests } from './requests/in-flight.js';
 import type { LostConnection } from './requests/pending-request.js';
@@ -150,6 +151,28 @@ export class TrackedNode implements RouterNodeView {
     if (kind === 'write') this.hasStalledWrites = false;
     else this.hasStalledReads = false;
     this.requests.restartWait(kind, now);
+  }
+
+  checkInvariants(): void {
+    this.requests.checkInvariants();
+    check('a state ends the lost connection', this.state === null || this.#lostConnection === null);
+    if (this.connected) return;
+
+    check(
+      'a disconnected node is not alive, and has no state',
+      !this.isAlive && this.state === null,
+    );
+    checkEqual('a disconnected node has no request', this.requests.calls.open.size, 0);
+  }
+
+  /** The next connection resets what a disconnected node has left. */
+  checkAtRest(): void {
+    if (!this.connected) return;
+    this.requests.calls.checkAtRest();
+    check(
+      'a node that owes no reply is not stalled',
+      !this.hasStalledReads && !this.hasStalledWrites,
+    );
   }
 }
 
@@ -290,6 +313,19 @@ export class Health {
       earliest = Math.min(earliest, node.timeout.tickAt ?? Infinity, readsStallAt);
     }
     return earliest;
+  }
+
+  checkInvariants(): void {
+    for (const node of this.#nodes) {
+      node.checkInvariants();
+      if (node.isReachable) check('a reachable node ends the outage', this.#noNodeTimer === null);
+      // A reply may shorten an adaptive timeout, which takes effect with the node's next state.
+      if (node.isAlive && this.#config.nodeSilenceMs !== 'auto')
+        check(
+          'the router checks a node when it times out',
+          this.deadline() <= node.timeout.checkAt,
+        );
+    }
   }
 
   #cutOffDeadline(): number {

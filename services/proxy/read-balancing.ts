@@ -6,6 +6,7 @@
  * the follower (ReadIndex: Raft dissertation, section 6.4).
  */
 import { NodeRole } from '#core/envelope/frames.js';
+import { check } from '#core/invariants/checks.js';
 import type { TrackedNode } from './health.js';
 import type { Report, RouterConfig } from './types.js';
 
@@ -76,6 +77,11 @@ export class ReadBalancing {
     if (readers.length !== previous.length || readers.some((node) => !previous.includes(node))) {
       this.#report({ type: 'readers', nodes: readers.map((node) => node.id) });
     }
+  }
+
+  checkInvariants(): void {
+    for (const { isReachable, isSuspected } of this.#staleReaders)
+      check('the routes follow the health of the nodes', isReachable && !isSuspected);
   }
 
   /** The leader serves reads only if no follower can, and only if READ_FROM_LEADER allows it. */

@@ -10,6 +10,7 @@
  * applied once. "Not the leader" never reaches a client: the request waits until a node reports a new state.
  */
 import { Outcome, type NodeState, type Reply } from '#core/envelope/frames.js';
+import { check } from '#core/invariants/checks.js';
 import { ElectionQueue } from './election-queue.js';
 import { RequestEvents } from './events/request-events.js';
 import { Health, type TrackedNode } from './health.js';
@@ -24,6 +25,7 @@ import { Retries } from './requests/retries.js';
 import { ROUTER_RULES, type RouterRules } from './rules.js';
 import type {
   Report,
+  RouterClient,
   RouterConfig,
   RouterEvent,
   RouterPorts,
@@ -116,6 +118,26 @@ export class Router {
       lastFailover: this.#failovers.last,
       lastHold: this.#holds.last,
     };
+  }
+
+  /** The number of calls without a result, including watches, for each open connection. */
+  get openCalls(): ReadonlyMap<RouterClient, number> {
+    const links = [...this.#clients.links.values()];
+    return new Map(links.map(({ connection, calls }) => [connection, calls.size]));
+  }
+
+  /** `now` must not be before the last event. */
+  checkInvariants(now: number): void {
+    const { health, writes, reads, queue } = this.#duties;
+    for (const duty of [health, writes, reads, queue]) duty.checkInvariants();
+    this.#dispatcher.checkInvariants(now);
+  }
+
+  checkAtRest(): void {
+    const { health, queue } = this.#duties;
+    check('the election queue is drained', queue.length === 0 && !this.#isDraining);
+    for (const node of health.nodes) node.checkAtRest();
+    this.#dispatcher.parallelReads.checkAtRest();
   }
 
   #applyEvent(event: RouterEvent, now: number): void {

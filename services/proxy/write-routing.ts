@@ -9,6 +9,7 @@
  * milliseconds on the router's clock.
  */
 import { NodeRole } from '#core/envelope/frames.js';
+import { check } from '#core/invariants/checks.js';
 import type { Health, TrackedNode } from './health.js';
 import type { Report, RouterConfig } from './types.js';
 
@@ -149,6 +150,12 @@ export class WriteRouting {
       }
     }
     return writer.hasStalledWrites ? earliest : Math.min(earliest, this.#stallsAt(writer));
+  }
+
+  checkInvariants(): void {
+    const writer = this.#writer;
+    if (writer === null) check('with a leader, there is a writer', this.#leader === null);
+    else check('the writer is not abandoned', !this.#abandonedWriters.has(writer));
   }
 
   #setWriter(writer: TrackedNode | null, now: number): void {

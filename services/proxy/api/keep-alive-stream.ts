@@ -14,6 +14,7 @@ import {
   RenewLeasesRequest,
   RenewLeasesResponse,
 } from '#proto/generated/messages.js';
+import { check } from '#core/invariants/checks.js';
 import {
   createFailure,
   type CallEvent,
@@ -63,6 +64,19 @@ export class KeepAliveStream implements CallMachine {
     else if (event.type === 'requests-ended') this.#hasAllRequests = true;
     else if (event.type === 'cancelled') this.#end(null);
     this.#advance();
+  }
+
+  checkInvariants(): void {
+    if (this.#hasEnded) return;
+    const [oldest] = this.#inFlight.values();
+    check('the renewals in flight are limited', this.#inFlight.size <= this.#inFlightMax);
+    check('a renewal waits only behind another', this.#queue.length === 0 || oldest !== undefined);
+    check('the oldest result of a renewal is passed on', oldest?.result === undefined);
+    check('the leases of a refused batch are queued', this.#unbatchedLeft <= this.#queue.length);
+  }
+
+  checkAtRest(): void {
+    check('each renewal is answered and read', this.#inFlight.size === 0 && !this.#isOutputFull);
   }
 
   #receiveRequest(message: Uint8Array): void {

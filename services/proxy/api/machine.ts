@@ -75,6 +75,10 @@ export interface CallMachine {
   readonly acceptsRequests: boolean;
   /** When the event `tick` is due, in the time of `now`. If it is absent or Infinity, no tick is needed. */
   readonly deadline?: number;
+  /** See core/invariants/checks.ts. `watchIds` are the watches that the machine has begun, and not cancelled. */
+  checkInvariants?(watchIds: Iterable<number>): void;
+  /** Only for a call that has not ended. */
+  checkAtRest?(): void;
 }
 
 /** The source of response headers and of the cluster's revision. */

@@ -17,6 +17,10 @@ export class OutputMemory {
     this.#reservation = pool.open(owner, 'responses');
   }
 
+  get bytes(): number {
+    return this.#reservation.bytes;
+  }
+
   /** The maximum number of bytes that a stream keeps for a client that does not read. */
   get unreadBytesMax(): number {
     return this.#pool.bytesMax * UNREAD_FRACTION;

@@ -8,6 +8,7 @@
 import { METHODS, type MethodName, type NewRequest } from '#core/api/methods.js';
 import { NO_BYTES } from '#core/envelope/frames.js';
 import { encode, type MessageType } from '#core/protobuf/index.js';
+import { check, checkSameMembers } from '#core/invariants/checks.js';
 import {
   createFailure,
   type CallEvent,
@@ -80,6 +81,18 @@ export class ProcedureCall implements CallMachine {
       if (step.type === 'wait') this.#ports.cancel(this.#stepId);
       this.#resume(procedure, result);
     }
+  }
+
+  checkInvariants(watchIds: Iterable<number>): void {
+    const awaited = this.#suspended?.step.type === 'wait' ? [this.#stepId] : [];
+    checkSameMembers('a procedure has only the watch that it waits for', watchIds, awaited);
+  }
+
+  checkAtRest(): void {
+    check(
+      'a procedure waits only for a change of keys',
+      this.#suspended === null || this.#suspended.step.type === 'wait',
+    );
   }
 
   /** Returns the result of the step, or null if this event does not end the step. */

@@ -3,6 +3,7 @@
  * passes each reply to the listener of its call. The router does all the rest: sessions, retries and timeouts.
  * The proxy's process (../process/api/upstream.ts) and the simulator both use it.
  */
+import { check } from '#core/invariants/checks.js';
 import { IdMap } from '#core/collections/id-map.js';
 import {
   emptyRequest,
@@ -98,6 +99,18 @@ export class RouterCalls {
       const outcome = isWrite ? Outcome.unknown : Outcome.notDone;
       this.receive([failure(id, outcome, 'stopping', 'this proxy has stopped; use another')]);
     }
+  }
+
+  get size(): number {
+    return this.#open.size;
+  }
+
+  checkInvariants(): void {
+    for (const { acknowledged } of this.#open.values())
+      check(
+        'a call gets credit when half of its window is free',
+        2 * acknowledged < WINDOW_MESSAGES,
+      );
   }
 
   #add(request: Request): void {

@@ -70,6 +70,14 @@ export class LoginThrottle {
     }
     this.#ports.wakeAt(queue.resumeAt);
   }
+
+  checkInvariants(): void {
+    this.#queue.checkInvariants();
+  }
+
+  checkAtRest(): void {
+    this.#queue.checkAtRest();
+  }
 }
 
 /** One call of Authenticate. */

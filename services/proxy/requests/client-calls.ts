@@ -6,6 +6,7 @@
 import { ClientMemory } from '#core/memory/client-memory.js';
 import { Outcome, RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
 import { OpenSessions } from '#core/admission/open-sessions.js';
+import { check, checkEqual, checkSameMembers, sumOf } from '#core/invariants/checks.js';
 import * as replies from './error-replies.js';
 import { ClientLink, hasCredit, copyWithId, type PendingRequest } from './pending-request.js';
 import { ProxySession } from './proxy-session.js';
@@ -95,6 +96,23 @@ export class ClientCalls {
   reservePosition(watch: PendingRequest): Reply | null {
     const bytes = hasCredit(watch) ? 0 : (watch.position?.length ?? 0);
     return this.#resizeMemory(watch, bytes > SHORT_POSITION_BYTES ? bytes : 0);
+  }
+
+  /** `unsettled` are the clients' requests, as the queue, the nodes and the parallel reads have them. */
+  checkInvariants(unsettled: readonly PendingRequest[]): void {
+    const links = [...this.links.values()];
+    for (const link of links) link.checkInvariants();
+    this.#sessions.checkInvariants(links.map(({ sessions }) => sessions));
+
+    const calls = links.flatMap((link) => link.calls.values());
+    checkSameMembers('each open call of the router is in exactly one place', unsettled, calls);
+    checkEqual('replies leave in the event that made them', this.#batchByConnection.size, 0);
+
+    const watches = calls.filter(({ isWatch }) => isWatch);
+    const bytes = sumOf(watches, ({ memory }) => memory?.bytes ?? 0);
+    checkEqual('the router counts its watches', this.watches, watches.length);
+    checkEqual('only open watches hold memory', this.#memory.bytesOf('watches'), bytes);
+    check('each watch holds memory', bytes >= watches.length * this.#config.watchBytes);
   }
 
   #resizeMemory({ memory, bytes, request }: PendingRequest, positionBytes: number): Reply | null {

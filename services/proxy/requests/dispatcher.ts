@@ -15,6 +15,7 @@ import {
   type Request,
 } from '#core/envelope/frames.js';
 import { CREDIT_MAX } from '#core/envelope/outgoing-calls.js';
+import { check } from '#core/invariants/checks.js';
 import type { Duties } from '../duties.js';
 import type { TrackedNode } from '../health.js';
 import type { RouterRules } from '../rules.js';
@@ -153,6 +154,25 @@ export class Dispatcher {
     const due = this.#clients.proxySession.takeDueRequest(this.#clients.isStopping, now);
     if (due !== null) this.#enqueue(this.#createPending(this.#sessionLink, due, 'write', now), now);
     return hasMoreToReject || (this.#duties.queue.length > 0 && this.#drainQueue(now));
+  }
+
+  checkInvariants(now: number): void {
+    const { queue, health } = this.#duties;
+    const sent = health.nodes.map(({ requests }) => requests.calls.open.values());
+    const swept = queue.requests.concat(...sent);
+    const unsettled = swept
+      .concat(this.parallelReads.heldRequests)
+      .filter(({ isSettled }) => !isSettled);
+    this.#clients.checkInvariants(unsettled.filter(({ client }) => client !== this.#sessionLink));
+    this.#clients.proxySession.checkInvariants(unsettled);
+    this.monotonicReads.checkInvariants(unsettled);
+    this.parallelReads.checkInvariants();
+
+    // The pause after a sweep depends on the length that the queue had then, which is at most the number of arrivals.
+    const pauseMsMax = SWEEP_INTERVAL_MS_MIN + this.#arrivalCount / SWEPT_REQUESTS_PER_MS_MAX;
+    if (this.deadline <= now + pauseMsMax) return;
+    for (const { expiresAt } of swept)
+      check('the router sweeps when a request expires', this.#sweepAt <= expiresAt);
   }
 
   #acceptOrReject(pending: PendingRequest, now: number): void {

@@ -5,6 +5,7 @@
  */
 import { emptyRequest, mayWaitLong, RequestKind, type Welcome } from '#core/envelope/frames.js';
 import { OutgoingCalls, type NextId } from '#core/envelope/outgoing-calls.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 import { createFrame, type AssignedNode, type PendingRequest } from './pending-request.js';
 
 /** No attempt has this id. */
@@ -112,6 +113,41 @@ export class InFlightRequests implements AssignedNode {
   restartWait(kind: 'read' | 'write', now: number): void {
     if (kind === 'read' && this.#readsWaitingSince !== Infinity) this.#readsWaitingSince = now;
     if (kind === 'write' && this.#writesWaitingSince !== Infinity) this.#writesWaitingSince = now;
+  }
+
+  checkInvariants(): void {
+    this.calls.checkInvariants();
+    const open = this.calls.open.values();
+    for (const pending of open) this.#checkAttempt(pending);
+
+    const writes = open.filter(({ type }) => type === 'write');
+    const nonLogins = writes.filter(({ request }) => request.kind !== RequestKind.login);
+    const running = open.filter(({ isUnanswered }) => !isUnanswered);
+    checkEqual('the router counts the writes at a node', this.#writeCount, writes.length);
+    checkEqual('the router counts logins apart', this.#nonLoginWriteCount, nonLogins.length);
+    checkEqual('the router counts the watches at a node', this.#runningWatchCount, running.length);
+
+    const hasReads = open.some(({ type, isUnanswered }) => type !== 'write' && isUnanswered);
+    const hasWrites = nonLogins.length > 0;
+    checkEqual('a timer runs while reads wait', this.#readsWaitingSince < Infinity, hasReads);
+    checkEqual('a timer runs while writes wait', this.#writesWaitingSince < Infinity, hasWrites);
+  }
+
+  #checkAttempt(pending: PendingRequest): void {
+    const { node, id, isWatch, isServed, waitingSince, sentAt } = pending;
+    check('an attempt knows its node and id', node === this && this.calls.open.get(id) === pending);
+    check('a request in flight has left the queue', pending.queueEntry === null);
+    checkEqual('a request in flight has its whole timeout', pending.expiresAt, pending.deadline);
+    check('the times of an attempt ascend', pending.arrivedAt <= sentAt && sentAt <= waitingSince);
+
+    const isRunning = isWatch && isServed;
+    checkEqual('only a running watch counts as answered', !pending.isUnanswered, isRunning);
+    checkEqual('only a running watch may be silent', waitingSince === Infinity, isRunning);
+    if (!isServed) return;
+
+    check('a served stream has begun, and is wanted', pending.begun && !pending.isSettled);
+    check('a served stream has no losses', pending.losses === null);
+    checkEqual('a served stream has got its credit', pending.heldCredit, 0);
   }
 
   #remove(pending: PendingRequest): void {

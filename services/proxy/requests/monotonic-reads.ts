@@ -19,6 +19,7 @@ import {
   RangeRequest,
   TxnRequest,
 } from '#proto/generated/messages.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 import type { Duties } from '../duties.js';
 import type { RouterRules } from '../rules.js';
 import type { PendingRequest } from './pending-request.js';
@@ -110,6 +111,13 @@ export class MonotonicReads {
       pending.staleRequest = null;
     }
     return reads;
+  }
+
+  checkInvariants(unsettled: readonly PendingRequest[]): void {
+    const hasLeader = this.#duties.writes.writer !== null;
+    checkEqual('an outage comes only without a leader', this.#outageAt === Infinity, hasLeader);
+    if (unsettled.some(({ staleRequest, begun }) => staleRequest !== null && !begun))
+      check('an outage will take the repeated reads back', this.#hasRepeated);
   }
 
   #isOutage(now: number): boolean {

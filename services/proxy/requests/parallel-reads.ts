@@ -17,6 +17,7 @@
  */
 import { METHODS } from '#core/api/methods.js';
 import { NodeRole, type ReadEvidence, type Reply } from '#core/envelope/frames.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 import type { TrackedNode } from '../health.js';
 import type { RouterConfig } from '../types.js';
 import type { WriteRouting } from '../write-routing.js';
@@ -133,6 +134,26 @@ export class ParallelReads {
   isConfirmed({ pending: { ping }, reply: { evidence } }: HeldReply): boolean {
     if (evidence === undefined || typeof ping?.answer !== 'object') return false;
     return this.#rules.provesCurrent(evidence, ping.answer);
+  }
+
+  get heldRequests(): PendingRequest[] {
+    return this.#held.map(({ pending }) => pending);
+  }
+
+  checkInvariants(): void {
+    for (const { node, hasLeft, answer, dueAt, reads } of this.#pings) {
+      check('an open ping has left for the leader', hasLeft && node === this.#writes.leader?.id);
+      check('an open ping has reads, and no evidence', reads > 0 && typeof answer === 'string');
+      check('nothing waits for a late ping', answer === 'awaited' || dueAt === Infinity);
+    }
+    for (const { ping } of this.heldRequests) {
+      const isDue = ping !== null && this.#pings.includes(ping) && ping.dueAt < Infinity;
+      check('a held reply waits for an open ping, for a limited time', isDue);
+    }
+  }
+
+  checkAtRest(): void {
+    checkEqual('the leader has answered each ping', this.#pings.length, 0);
   }
 
   /** A late ping stays in the list, so that no further read waits for this leader until it answers. */

@@ -25,6 +25,7 @@ import {
   type OutgoingCall,
   type OutgoingCalls,
 } from '#core/envelope/outgoing-calls.js';
+import { checkSameMembers } from '#core/invariants/checks.js';
 import { nameOfClient, type RouterClient } from '../types.js';
 import type { RequestType } from './request-type.js';
 
@@ -74,6 +75,22 @@ export class ClientLink {
   sessionsOf({ kind, caller }: Request): ConnectionSessions {
     const isOwn = this.connection.kind !== 'api' || kind !== RequestKind.openSession;
     return isOwn ? this.#sessions : new ConnectionSessions(caller?.address ?? this.address);
+  }
+
+  /** The sessions that this connection has opened for itself. */
+  get sessions(): ConnectionSessions {
+    return this.#sessions;
+  }
+
+  checkInvariants(): void {
+    const openings = this.calls
+      .values()
+      .filter(
+        ({ request, sessions }) =>
+          request.kind === RequestKind.openSession && sessions === this.#sessions,
+      );
+    const ids = openings.map(({ request }) => request.id);
+    checkSameMembers('each placeholder has its request', this.#sessions.placeholders.keys(), ids);
   }
 }
 

@@ -16,6 +16,7 @@ import {
   type Reply,
   type Request,
 } from '#core/envelope/frames.js';
+import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 import type { PendingRequest } from './pending-request.js';
 
 const NO_SESSION = 0;
@@ -124,6 +125,24 @@ export class ProxySession {
   /** The next write opens a new session. The old session expires, if it still exists. */
   forget(): void {
     this.#id = NO_SESSION;
+  }
+
+  checkInvariants(unsettled: readonly PendingRequest[]): void {
+    const own = unsettled
+      .map(({ request }) => request)
+      .filter((request) => request.inProxySession === true);
+    const openings = own.filter(({ kind }) => kind === RequestKind.openSession);
+    checkEqual("one request opens the proxy's session", openings.length, this.#isOpening ? 1 : 0);
+    if (this.#id === NO_SESSION) return;
+
+    const writes = own.filter(
+      ({ kind, session }) => kind === RequestKind.write && session === this.#id,
+    );
+    const used = [...writes.map(({ sequence }) => sequence), ...this.#answeredEarly];
+    const length = this.#nextSequence - this.#lowestAwaited;
+    const numbers = Array.from({ length }, (_, at) => this.#lowestAwaited + at);
+    checkSameMembers("each number in the proxy's window is awaited or answered", used, numbers);
+    check('the window begins at an awaited write', !this.#answeredEarly.has(this.#lowestAwaited));
   }
 
   #open({ id }: Request, order: number): Numbering {

@@ -64,6 +64,7 @@ export class Bench {
 
   handle(event: RouterEvent): void {
     this.router.handle(event, this.now);
+    this.router.checkInvariants(this.now);
   }
 
   /** A limit of 0 means none. */

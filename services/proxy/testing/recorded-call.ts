@@ -2,7 +2,7 @@
 import type { Method } from '#core/api/methods.js';
 import { decode, encode, type Encodable, type MessageType } from '#core/protobuf/index.js';
 import { Position, WatchRequest } from '#proto/generated/messages.js';
-import type { CallMachine, CallPorts, Failure } from '../api/index.js';
+import type { CallEvent, CallMachine, CallPorts, Failure } from '../api/index.js';
 
 export class RecordedCall implements CallPorts {
   readonly machine: CallMachine;
@@ -21,13 +21,14 @@ export class RecordedCall implements CallPorts {
   ended: Failure | null | undefined;
   hasRoom = true;
   now = 0;
+  readonly #openWatches = new Set<number>();
 
   constructor(make: (ports: CallPorts) => CallMachine) {
     this.machine = make(this);
   }
 
   request<Views>(type: MessageType<unknown, Views>, request: NoInfer<Encodable<Views>>): void {
-    this.machine.handle({ type: 'request', message: encode(type, request) }, this.now);
+    this.#handle({ type: 'request', message: encode(type, request) });
   }
 
   /** Gives the result of a request; by default of the last one. */
@@ -37,16 +38,16 @@ export class RecordedCall implements CallPorts {
     id = this.sent.at(-1)?.id ?? 0,
   ): void {
     const result = { outcome: 'ok', payload: encode(type, response) } as const;
-    this.machine.handle({ type: 'result', id, result }, this.now);
+    this.#handle({ type: 'result', id, result });
   }
 
   fail(id: number, code: string, message = code): void {
     const result = { outcome: 'refused', code, message } as const;
-    this.machine.handle({ type: 'result', id, result }, this.now);
+    this.#handle({ type: 'result', id, result });
   }
 
   tell(type: 'drained' | 'cancelled' | 'requests-ended' | 'tick' | 'stopping'): void {
-    this.machine.handle({ type }, this.now);
+    this.#handle({ type });
   }
 
   responses<Strings>(type: MessageType<Strings>): Strings[] {
@@ -60,6 +61,7 @@ export class RecordedCall implements CallPorts {
 
   end(failure: Failure | null): void {
     this.ended = failure;
+    this.#openWatches.clear();
   }
 
   send(id: number, method: Method, request: Uint8Array, isDetached: boolean): void {
@@ -73,6 +75,7 @@ export class RecordedCall implements CallPorts {
 
   watch(id: number, request: Uint8Array, position?: Uint8Array): void {
     this.watches.push(`watch ${id}`);
+    this.#openWatches.add(id);
     this.resumeRevisions.push(position ? decode(Position, position).revision : 0);
     this.seenRevisions.push(position ? decode(Position, position).seenRevision : 0);
     this.startRevisions.push(decode(WatchRequest, request).createRequest?.startRevision ?? 0);
@@ -88,5 +91,11 @@ export class RecordedCall implements CallPorts {
 
   cancel(id: number): void {
     this.watches.push(`cancel ${id}`);
+    this.#openWatches.delete(id);
+  }
+
+  #handle(event: CallEvent): void {
+    this.machine.handle(event, this.now);
+    this.machine.checkInvariants?.(this.#openWatches);
   }
 }

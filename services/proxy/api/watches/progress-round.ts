@@ -6,6 +6,7 @@
  * The watches may be at different nodes. First each watch must catch up with the cluster. Then the stream holds newer
  * events back until the slowest watch is as far as the fastest. Times are in milliseconds.
  */
+import { check } from '#core/invariants/checks.js';
 import type { ServedWatch } from './served-watch.js';
 
 /** A watch that is still behind is asked for its progress again after this time. */
@@ -84,5 +85,12 @@ export class ProgressRound {
     this.#retryAt = Infinity;
     for (const watch of this.#toRetry) this.#requestProgress(watch);
     this.#toRetry.clear();
+  }
+
+  checkInvariants(watches: ReadonlyMap<unknown, ServedWatch>): void {
+    for (const watch of this.#behind)
+      check('a round waits only for open watches', watches.get(watch.id) === watch);
+    for (const watch of this.#toRetry)
+      check('a round asks a slow watch again', this.#behind.has(watch) && this.#retryAt < Infinity);
   }
 }

@@ -5,6 +5,7 @@
  */
 import type { Int64 } from '#core/protobuf/index.js';
 import type { WatchCreateRequest } from '#proto/generated/messages.js';
+import { check, checkEqual } from '#core/invariants/checks.js';
 import { groupByRevision, type EventGroup, type WatchUpdate } from './watch-updates.js';
 
 /** etcd's `watchBatchMaxRevs`. */
@@ -130,6 +131,26 @@ export class ServedWatch {
     this.#gatheredBytes = 0;
     this.#buffered = [];
     this.#releaseUpdates();
+  }
+
+  get bufferedUpdates(): readonly WatchUpdate[] {
+    return this.#bufferedUpdates;
+  }
+
+  checkInvariants(): void {
+    const hasEvents = this.#buffered.length > 0;
+    checkEqual(
+      'a watch keeps updates only for their events',
+      this.#bufferedUpdates.length > 0,
+      hasEvents,
+    );
+    if (this.callId !== null && !this.holdsEvents)
+      checkEqual('a watch acknowledges what it has written', this.unacknowledged, 0);
+  }
+
+  checkAtRest(): void {
+    check('a watch has written all its events', this.#buffered.length === 0 && !this.isGathering);
+    check('no watch is paused', this.callId !== null);
   }
 
   /** Counts the update if it has past events. Returns true if the watch should wait for more past events. */

@@ -3,6 +3,7 @@
  * read them. An update waits here while the client reads too slowly. The update then stays in its `ServedWatch` until
  * its revision is complete, and at last in the output buffer.
  */
+import { check, checkEqual, sumOf } from '#core/invariants/checks.js';
 import { SMALL_BYTES_MAX, type OutputMemory } from '../output-memory.js';
 import type { WatchUpdate } from './watch-updates.js';
 
@@ -84,6 +85,25 @@ export class WatchBacklog<Item extends { readonly update: WatchUpdate }> {
     this.#written = [];
     this.#referenceCounts.clear();
     this.#items.clear();
+  }
+
+  /** `buffered` has each update once for each watch that buffers it. */
+  checkInvariants(buffered: readonly WatchUpdate[], isOutputFull: boolean): void {
+    const unread = [...this.#items].map(({ update }) => update).concat(this.#written);
+    check('updates wait only while the output is full', isOutputFull || unread.length === 0);
+
+    const holders = new Map<WatchUpdate, number>();
+    for (const update of [...buffered, ...unread])
+      holders.set(update, (holders.get(update) ?? 0) + 1);
+    // The result of a watch has no events, and is not counted.
+    for (const update of holders.keys())
+      check('held events are counted', update.events.length === 0 || this.updates.has(update));
+    for (const [update, count] of this.updates)
+      checkEqual('the backlog counts the holders of an update', count, holders.get(update) ?? 0);
+
+    const bytes = sumOf(this.updates.keys(), ({ memoryBytes }) => memoryBytes);
+    checkEqual('the backlog counts the bytes of its updates', this.#bytes, bytes);
+    checkEqual('the pool knows the size of the backlog', this.#memory.bytes, bytes);
   }
 
   /** Only a client that reads gets the memory for a large revision. */

@@ -6,6 +6,7 @@
  * starts a *round*, which brings all watches of the stream to one revision (progress-round.ts). Times are in
  * milliseconds.
  */
+import { check } from '#core/invariants/checks.js';
 import type { CallPorts, Headers } from '../machine.js';
 import { ProgressRound } from './progress-round.js';
 import type { ServedWatch } from './served-watch.js';
@@ -121,6 +122,19 @@ export class WatchProgress {
     this.#requestsInRound = this.#requestsWaiting;
     this.#requestsWaiting = 0;
     if (this.#mayReport(headers.revision)) this.#startRound(watches.values(), now + ROUND_MS_MAX);
+  }
+
+  checkInvariants(): void {
+    const { watches } = this.#dependencies;
+    this.#round?.checkInvariants(watches);
+    if (this.#requestsWaiting > 0)
+      check('a progress request waits only for a round', this.#round !== null);
+    if ([...watches.values()].some(({ request }) => request.progressNotify))
+      check('the next progress notification is planned', this.#nextPollAt < Infinity);
+  }
+
+  checkAtRest(): void {
+    check('the round for the progress has ended', this.#round === null);
   }
 
   #startRound(watches: Iterable<ServedWatch>, endsAt: number): void {

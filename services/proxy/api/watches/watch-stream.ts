@@ -10,6 +10,7 @@ import { WATCH_PARTS_MAX } from '#core/api/sizes.js';
 import { NO_BYTES } from '#core/envelope/frames.js';
 import { decode, encode, type Int64 } from '#core/protobuf/index.js';
 import { Position, WatchRequest, type WatchCreateRequest } from '#proto/generated/messages.js';
+import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 import {
   createFailure,
   type CallEvent,
@@ -147,6 +148,34 @@ export class WatchStream implements CallMachine {
     if (this.#progress.hasStopped) this.#interrupt('the proxy stops, or reaches no node');
     if (!this.#responses.isFull) this.#backlog.releaseWritten();
     this.#backlog.reportSize();
+  }
+
+  checkInvariants(callIds: Iterable<number>): void {
+    const { isFull } = this.#responses;
+    const watches = [...this.#byWatchId.values()];
+    const buffered = watches.flatMap((watch) => watch.bufferedUpdates);
+    for (const watch of watches) watch.checkInvariants();
+    this.#backlog.checkInvariants(buffered, isFull);
+    if (!this.#isClosed) this.#progress.checkInvariants();
+
+    const placed = [...this.#byCallId.values(), ...this.#paused];
+    const known = [...this.#byCallId.keys(), ...this.#creations.keys()];
+    checkSameMembers('each watch of a stream has a call, or is paused', placed, watches);
+    checkSameMembers('a stream knows its calls at the back end', known, callIds);
+    for (const [id, { callId }] of this.#byCallId) checkEqual('a watch knows its call', callId, id);
+    for (const { callId } of this.#paused)
+      check('a paused watch will get a new call', callId === null && this.#resumeAt < Infinity);
+
+    const creations = this.#unanswered.filter((request) => request.kind === 'create');
+    checkSameMembers('each unanswered creation has a call', this.#creations.values(), creations);
+    check('only a full output limits the requests', isFull || this.#requestsWhileFull === 0);
+  }
+
+  checkAtRest(): void {
+    checkEqual('each request of a watch stream is answered', this.#unanswered.length, 0);
+    checkEqual('a watch stream holds no update', this.#backlog.updates.size, 0);
+    for (const watch of this.#byWatchId.values()) watch.checkAtRest();
+    this.#progress.checkAtRest();
   }
 
   #dispatch(event: CallEvent, now: number): void {

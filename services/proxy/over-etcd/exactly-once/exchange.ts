@@ -5,6 +5,7 @@
  * Only one call is active at a time. If the router retries at another member, the old call is treated as *lost*: its
  * result is ignored, and etcd may or may not apply it. So the protocols need not handle concurrency.
  */
+import { check } from '#core/invariants/checks.js';
 import {
   UNKNOWN,
   type CallResult,
@@ -54,6 +55,13 @@ export class Exchange {
   end(): void {
     this.#assignment = null;
     if (this.#next.done !== true) this.#next = this.#protocol.return(UNKNOWN);
+  }
+
+  checkAtRest(): void {
+    check(
+      'a write has its result, and no call',
+      this.#next.done === true && this.#assignment === null,
+    );
   }
 
   #callOrFinish(assignment: Assignment): void {

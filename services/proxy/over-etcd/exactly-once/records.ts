@@ -14,6 +14,7 @@
  *    *fence* shuts out the lost attempt, or shows that it was applied.
  * 5. Only the proxy can compute a tag, and nobody sees it before its write is applied.
  */
+import { checkSameMembers } from '#core/invariants/checks.js';
 import { repeat } from './exchange.js';
 import {
   UNKNOWN,
@@ -89,6 +90,12 @@ export class Records {
     } finally {
       this.#freeRecords.push(record);
     }
+  }
+
+  checkAtRest(): void {
+    const free = this.#freeRecords.map(({ number }) => number);
+    const all = Array.from({ length: this.#recordCount }, (_, at) => at + 1);
+    checkSameMembers('each record is free again', free, all);
   }
 
   /** Creates the record before its use. "It does not exist" is not a safe guard: a deletion makes that true again. */

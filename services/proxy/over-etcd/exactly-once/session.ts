@@ -3,6 +3,7 @@
  * number, the write's `Exchange` continues where it was, or returns its stored result. This is pure code, which
  * ../../process/over-etcd/write-sessions.ts and the simulator run. records.ts explains why it is safe.
  */
+import { check } from '#core/invariants/checks.js';
 import { Exchange } from './exchange.js';
 import { chooseProtocol } from './protocols.js';
 import { Records } from './records.js';
@@ -53,6 +54,16 @@ export class ExactlyOnceSession {
     else if (existing === undefined) this.#createExchange(sequence, call).send(member, reply);
     else if (isSameCall(existing.call, call)) existing.exchange.send(member, reply);
     else reply(NUMBER_TAKEN);
+  }
+
+  checkInvariants(): void {
+    const [oldest = Infinity] = this.#writes.keys();
+    check('a session forgets the writes that nobody awaits', oldest >= this.#lowestAwaited);
+  }
+
+  checkAtRest(): void {
+    for (const { exchange } of this.#writes.values()) exchange.checkAtRest();
+    this.#records?.checkAtRest();
   }
 
   #createExchange(sequence: number, call: EtcdCall): Exchange {

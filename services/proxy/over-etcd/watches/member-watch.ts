@@ -2,6 +2,7 @@
 import { decode } from '#core/protobuf/index.js';
 import { emptyReply, NO_BYTES, Outcome, type Request } from '#core/envelope/frames.js';
 import { Position, WatchCreateRequest, WatchRequest } from '#proto/generated/messages.js';
+import { check, checkEqual, sumOf } from '#core/invariants/checks.js';
 import { WatchMessage, type EventMessage } from './messages.js';
 import type { Outbox } from './outbox.js';
 import type { WatchPorts } from './ports.js';
@@ -159,6 +160,12 @@ export class MemberWatch {
 
   dropQueue(): void {
     this.#dequeue(Infinity);
+  }
+
+  checkInvariants(): void {
+    const bytes = sumOf(this.#queue, ({ payload }) => payload.length);
+    checkEqual('a watch counts its queued bytes', this.#queuedBytes, bytes);
+    check('a watch with credit has no queue', !this.hasCredit || !this.hasQueue);
   }
 
   #dequeue(count: number): EventMessage[] {

@@ -5,6 +5,7 @@
  */
 import type { Reservation } from '#core/memory/client-memory.js';
 import type { Reply } from '#core/envelope/frames.js';
+import { check, checkEqual, checkSameMembers, sumOf } from '#core/invariants/checks.js';
 import type { WatchPorts } from './ports.js';
 
 /** A reply counts with its payload, and at least with the minimum. So a turn has at most 512 replies. */
@@ -61,6 +62,23 @@ export class Outbox {
     else queue.push({ reply, send });
     this.#countWaiting(reply, 1);
     this.#reserve();
+  }
+
+  checkInvariants(): void {
+    const queues = [...this.#queues.values()];
+    const payloads = queues.flat().map(({ reply }) => reply.payload);
+    const bytes =
+      sumOf(new Set(payloads), ({ length }) => length) + payloads.length * OVERHEAD_BYTES;
+    checkSameMembers('the outbox knows its payloads', this.#payloadUses.keys(), payloads);
+    checkEqual('the outbox counts its waiting bytes', this.#waitingBytes, bytes);
+
+    for (const { length } of queues)
+      check(
+        'replies wait only after a full turn',
+        length > 0 && this.#spentBytes >= this.#turnBytes,
+      );
+    if (queues.length === 0)
+      check('an empty outbox has room, and no memory', !this.#isFull && this.#memory.bytes === 0);
   }
 
   readonly #startTurn = (): void => {

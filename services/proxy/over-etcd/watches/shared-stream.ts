@@ -7,6 +7,7 @@ import type { Reservation } from '#core/memory/client-memory.js';
 import { encode, totalLength, type Encodable, type Int64 } from '#core/protobuf/index.js';
 import { failure, NO_BYTES, Outcome, type Reply } from '#core/envelope/frames.js';
 import { WatchRequest, type WatchCreateRequest } from '#proto/generated/messages.js';
+import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 import { SMALL_BYTES_MAX } from '../../api/output-memory.js';
 import {
   parseUpdate,
@@ -226,6 +227,26 @@ export class SharedStream<Watcher> {
     if (this.#unusedSinceMs === null || nowMs - this.#unusedSinceMs < UNUSED_MS_MAX) return;
     this.#awaitedBytes = 0;
     this.#reserveMemory();
+  }
+
+  /** `watchers` are those that the owner has on this stream. */
+  checkInvariants(watchers: readonly Watcher[]): void {
+    // A removed watcher keeps its place in the order until etcd answers its creation.
+    const unconfirmed = this.#unconfirmed.filter((watcher) => this.#ids.has(watcher));
+    const placed = [...this.#unsent, ...unconfirmed, ...this.#byId.values()];
+    checkSameMembers('a stream has the watchers of its group', this.#ids.keys(), watchers);
+    checkSameMembers('each watcher is unsent, unconfirmed or confirmed', placed, watchers);
+    for (const [watcher, id] of this.#ids)
+      check('the id of a watcher finds it', id === null || this.#byId.get(id) === watcher);
+
+    if (this.#call === null)
+      checkEqual('without a call, no watcher is sent', this.#unsent.size, this.size);
+    else check('a stream with a call awaits no memory', this.#shortage === null);
+    if (this.#fragments === null) return;
+
+    const { watcher, events, bytes } = this.#fragments;
+    check('fragments belong to a watcher of the stream', this.#ids.has(watcher));
+    checkEqual('a stream counts the bytes of its fragments', bytes, totalLength(events));
   }
 
   #open(): void {

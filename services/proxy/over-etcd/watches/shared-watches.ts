@@ -3,6 +3,7 @@
  * share streams (watch-group.ts).
  */
 import { failure, Outcome, type Reply, type Request } from '#core/envelope/frames.js';
+import { checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 import { MemberWatch } from './member-watch.js';
 import type { WatchPorts } from './ports.js';
 import { WatchGroup } from './watch-group.js';
@@ -88,6 +89,23 @@ export class SharedWatches {
     const isMemoryNeeded = nowMs - (this.#memoryAwaitedSince ?? nowMs) >= MEMORY_WAIT_MS_MAX;
     for (const { watch, group } of this.#watches.values())
       group.tickWatch(watch, nowMs, isMemoryNeeded);
+  }
+
+  checkInvariants(): void {
+    const entries = [...this.#watches.values()];
+    const known = [...this.#groups.values()].map(({ group }) => group);
+    const used = entries.map(({ group }) => group);
+    checkSameMembers('a group exists while it has watches', known, used);
+
+    for (const { group, watchCount } of this.#groups.values()) {
+      const watches = entries.filter((entry) => entry.group === group).map(({ watch }) => watch);
+      checkEqual('a group counts its watches', watchCount, watches.length);
+      group.checkInvariants(watches);
+    }
+  }
+
+  get size(): number {
+    return this.#watches.size;
   }
 
   #continueRound(revision: number, nowMs: number): void {

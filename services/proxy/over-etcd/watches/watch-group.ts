@@ -13,6 +13,7 @@
  */
 import { emptyReply, Outcome, type Reply } from '#core/envelope/frames.js';
 import type { WatchCreateRequest } from '#proto/generated/messages.js';
+import { check, checkEqual, checkSameMembers, sumOf } from '#core/invariants/checks.js';
 import {
   readEventRevision,
   type EncodedEvent,
@@ -207,6 +208,34 @@ export class WatchGroup implements StreamOwner<Watcher> {
       return;
     }
     this.#attachAgain([...this.#liveWatchers.keys()]);
+  }
+
+  /** `watches` are the open watches of this group. */
+  checkInvariants(watches: readonly MemberWatch[]): void {
+    this.outbox.checkInvariants();
+    for (const watch of watches) {
+      watch.checkInvariants();
+      if (watch.hasCredit || this.#replayWatchers.has(watch))
+        check('a watch that can read has a live watcher', this.#liveWatchers.has(watch));
+    }
+
+    const joins = [...this.#liveWatchers, ...this.#replayWatchers];
+    const watchers = [...new Set(joins.map(([, watcher]) => watcher))];
+    const joinCount = sumOf(watchers, (watcher) => watcher.watches.size);
+    checkEqual('a watcher has only the watches that joined it', joinCount, joins.length);
+    for (const [watch, watcher] of joins)
+      check('a joined watch is open', watches.includes(watch) && watcher.watches.has(watch));
+    for (const watcher of this.#joinable.values())
+      check('a joinable watcher has watches', watchers.includes(watcher));
+
+    const used = watchers.map(({ stream }) => stream);
+    checkSameMembers('a group has the streams of its watchers', this.#streams, used);
+    check(
+      'the unsealed stream is open',
+      this.#unsealedStream === null || used.includes(this.#unsealedStream),
+    );
+    for (const stream of this.#streams)
+      stream.checkInvariants(watchers.filter((watcher) => watcher.stream === stream));
   }
 
   /**

@@ -1,9 +1,10 @@
 /** Runs the production admission for the envelope streams of a simulated node or proxy. */
 import { Admission, type Admitted } from '#core/admission/admission.js';
-import { SHARE_BYTES } from '#core/admission/fair-queue.js';
+import { SHARE_BYTES, type Ticket } from '#core/admission/fair-queue.js';
 import { StreamAdmission } from '#core/admission/stream-admission.js';
 import { REQUEST_BYTES_CEILING } from '#core/api/sizes.js';
 import type { Reply, Request } from '#core/envelope/frames.js';
+import { checkEqual } from '#core/invariants/checks.js';
 import { PropertyBroken } from './invariants/broken.js';
 
 /** A share then has room for only eight requests, so that ordinary clients must also wait for their turn. */
@@ -64,6 +65,30 @@ export class AdmittedStreams {
     const stream = this.streams.get(connection);
     if (stream === undefined) this.end(connection);
     else stream.close();
+  }
+
+  /** The number of calls of this connection that the node or the router has, and has not ended. */
+  admittedCount(connection: number): number {
+    return this.streams.get(connection)?.admittedCount ?? 0;
+  }
+
+  /** `open` has the connections of the process. `otherTickets` belong to requests that came on no envelope stream. */
+  checkInvariants(
+    open: { has(connection: number): boolean },
+    otherTickets: Iterable<Ticket> = [],
+  ): void {
+    let tickets = [...otherTickets];
+    for (const [connection, stream] of this.streams) {
+      stream.checkInvariants();
+      checkEqual('a stream is open as long as its connection', stream.isOpen, open.has(connection));
+      tickets = tickets.concat(stream.tickets);
+    }
+    this.admission.queue.checkInvariants(tickets);
+  }
+
+  checkAtRest(): void {
+    for (const stream of this.streams.values()) stream.checkAtRest();
+    this.admission.queue.checkAtRest();
   }
 
   private end(connection: number): void {

@@ -1,6 +1,7 @@
 /** A proxy process: runs the production router with its links to the nodes and the streams of its clients. */
 import { WINDOW_BYTES } from '#core/api/sizes.js';
 import type { RouterClient, RouterView } from '#services/proxy/types.js';
+import { check, checkEqual, checkSameMembers, sumOf } from '#core/invariants/checks.js';
 import { AdmittedStreams } from './admitted-streams.js';
 import type { Welcome } from '#core/envelope/frames.js';
 import { ApiServer } from './etcd-api/server.js';
@@ -75,6 +76,45 @@ export class SimulatedProxy extends Process {
 
   accept(): WireMessage | null {
     return { type: 'welcome', welcome: this.welcome() };
+  }
+
+  /** The number of client calls that the router holds, including watches. */
+  get openCalls(): number {
+    return sumOf(this.router?.openCalls.values() ?? [], (count) => count);
+  }
+
+  override checkInvariants(): void {
+    const { router, streams, api } = this;
+    if (router === null || streams === null) return;
+    router.checkInvariants(this.clock);
+    streams.checkInvariants(this.clients, api?.upstream.tickets);
+    api?.checkInvariants();
+
+    const { openCalls } = router;
+    const known = [...openCalls.keys()].filter(({ kind }) => kind === 'stream');
+    checkSameMembers(
+      'the router knows the streams of the proxy',
+      known,
+      this.routerClients.values(),
+    );
+    for (const [client, count] of openCalls) {
+      const awaited =
+        client.kind === 'stream' ? streams.admittedCount(client.id) : api?.upstream.calls.size;
+      checkEqual('the router has the calls that a connection awaits', count, awaited);
+    }
+
+    for (const { id, connected } of router.nodes) {
+      const isOpen = this.links.some(({ node, open }) => open && Number(node.id) === id);
+      check('the router uses only open connections to nodes', isOpen || !connected);
+    }
+  }
+
+  override checkAtRest(): void {
+    this.router?.checkAtRest();
+    this.streams?.checkAtRest();
+    this.api?.checkAtRest();
+    checkSameMembers('the router has only open streams', this.routerClients.keys(), this.clients);
+    check('the proxy is not cut off', !this.isCutOff);
   }
 
   private welcome(): Welcome {

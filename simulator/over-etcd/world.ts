@@ -149,14 +149,17 @@ class World {
       if (steps > CALM_STEPS_MAX) return 'the writes do not end, although the faults have';
     }
     const violation = this.#oracle.verify(!(forges || compacts || losesLease || refuses));
-    if (violation !== null || this.#owedReplies === 0) return violation;
-    return `the session owes ${this.#owedReplies} replies`;
+    if (violation !== null) return violation;
+    if (this.#owedReplies !== 0) return `the session owes ${this.#owedReplies} replies`;
+    this.#session.checkAtRest();
+    return null;
   }
 
   /** Returns false if there was nothing to do. */
   #step(): boolean {
     const [task] = this.#tasks.splice(this.#random.below(this.#tasks.length), 1);
     task?.();
+    this.#session.checkInvariants();
     return task !== undefined;
   }
 

@@ -1,6 +1,7 @@
 /** A client process: runs the production session over simulated streams to its endpoints. */
 import type { Settlement } from '#services/client/session/session.js';
 import type { EncodedRequest, NewCall } from '#services/client/session/session-types.js';
+import { checkEqual } from '#core/invariants/checks.js';
 import { requestOf } from './actions.js';
 import { ClientSession, SESSION_DEFAULTS } from '../state-machines.js';
 import { checkUnanswered } from '../invariants/unanswered.js';
@@ -55,6 +56,16 @@ export abstract class ClientProcess extends Process {
   close(): void {
     this.session?.handle({ type: 'close' }, this.clock);
     this.plan();
+  }
+
+  override checkInvariants(): void {
+    if (this.session === null) return;
+    this.session.checkInvariants();
+    checkEqual('a client knows its connection', this.session.hasConnection, this.stream !== null);
+  }
+
+  override checkAtRest(): void {
+    this.session?.checkAtRest();
   }
 
   protected boot(): void {

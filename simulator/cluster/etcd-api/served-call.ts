@@ -11,6 +11,7 @@ import type {
   Failure,
   Result,
 } from '#services/proxy/api/index.js';
+import { checkEqual } from '#core/invariants/checks.js';
 import type { Environment, WireMessage } from '../process.js';
 import type { LoginPauses } from './login-pauses.js';
 import { joined, type Upstream, type UpstreamHost } from './upstream.js';
@@ -135,6 +136,16 @@ export class ServedCall implements CallPorts {
   cancel(id: number): void {
     this.tellWatch('abandon', id);
     this.watches.delete(id);
+  }
+
+  checkInvariants(): void {
+    this.machine.checkInvariants?.(this.watches.keys());
+  }
+
+  checkAtRest(): void {
+    if (this.isOver) return;
+    this.machine.checkAtRest?.();
+    checkEqual('a call has taken all requests of its client', this.waiting.length, 0);
   }
 
   private tellWatch(action: 'acknowledge' | 'askProgress' | 'abandon', id: number): void {

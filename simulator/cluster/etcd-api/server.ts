@@ -12,6 +12,7 @@ import {
 } from '#services/proxy/api/index.js';
 import { ProcedureCall } from '#services/proxy/api/procedure.js';
 import type { RouterView } from '#services/proxy/types.js';
+import { checkEqual } from '#core/invariants/checks.js';
 import { PropertyBroken } from '../invariants/index.js';
 import type { Environment, Signal } from '../process.js';
 import { LoginPauses } from './login-pauses.js';
@@ -109,6 +110,19 @@ export class ApiServer {
       const response = yield { type: 'send', method, request, isDetached: false };
       yield { type: 'respond', response };
     });
+  }
+
+  checkInvariants(): void {
+    for (const call of this.calls.values()) call.checkInvariants();
+    this.upstream.calls.checkInvariants();
+    this.logins.checkInvariants();
+    this.eventMemory.checkInvariants();
+  }
+
+  checkAtRest(): void {
+    for (const call of this.calls.values()) call.checkAtRest();
+    this.logins.checkAtRest();
+    checkEqual('no unread event holds memory', this.eventMemory.bytes, 0);
   }
 
   private machineDependencies(): MachineDependencies {

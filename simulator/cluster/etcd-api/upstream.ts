@@ -3,6 +3,7 @@
  * as services/proxy/process/api/upstream.ts and queueing.ts do.
  */
 import { asAdmitted, laneOfMethod, type Admission } from '#core/admission/admission.js';
+import type { Ticket } from '#core/admission/fair-queue.js';
 import { errorRule } from '#core/api/errors.js';
 import { METHODS, type Method } from '#core/api/methods.js';
 import { mayOmitPairs, withPairs, type Reads } from '#core/api/omitted-pairs.js';
@@ -35,6 +36,8 @@ const CANCELLED = failure(0, Outcome.notDone, 'cancelled', 'the request was canc
 
 export class Upstream {
   readonly calls: RouterCalls;
+  /** The places of the open requests in the fair queue. */
+  readonly tickets = new Set<Ticket>();
 
   constructor(private readonly host: UpstreamHost) {
     const flush = (): void => {
@@ -49,10 +52,12 @@ export class Upstream {
   send(method: Method, payload: Uint8Array, caller: Caller, listener: Listener): () => void {
     const { admission } = this.host;
     const ticket = admission.enter(laneOfMethod(method, payload), caller, payload.length);
+    this.tickets.add(ticket);
     let id = 0;
     ticket.onTurn = () => {
       id = this.start(method, payload, caller, (result) => {
         ticket.leave();
+        this.tickets.delete(ticket);
         if (result.outcome === 'ok') admission.recordSuccess(caller, method.number);
         else admission.recordFailure(caller, result);
         listener(result);
@@ -63,6 +68,7 @@ export class Upstream {
       this.calls.cancel(id);
       if (!ticket.isWaiting) return;
       ticket.leave();
+      this.tickets.delete(ticket);
       this.host.soon(() => listener(resultOf(CANCELLED)));
     };
   }

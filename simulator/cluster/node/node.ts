@@ -206,11 +206,13 @@ export class SimulatedNode extends Process implements PeersOwner {
   }
 
   override checkInvariants(): void {
+    this.streams?.checkInvariants(this.clientStreams);
     // A test of a wrong rule expects its own symptom.
     if (Object.keys(this.world.rules).length === 0) this.replica?.checkInvariants();
   }
 
   override checkAtRest(): void {
+    this.streams?.checkAtRest();
     if (this.replica === null) return;
     const { storage, store } = this.replica;
     this.replica.checkAtRest();

@@ -73,6 +73,10 @@ export class NodeStreams {
       if (proxy) this.send(stream, { type: 'state', state });
     }
   }
+
+  has(connection: number): boolean {
+    return this.connections.has(connection);
+  }
 }
 
 /** Splits replies into messages. One that is larger than a message goes alone. */

@@ -128,6 +128,13 @@ export class RoutedMembers {
     });
   }
 
+  /** A failed member never answers, so its connection ends first. */
+  checkAtRest(): void {
+    for (const { id, state } of this.#members)
+      if (state !== 'healthy') this.#emit({ type: 'node-lost', node: id });
+    this.#router.checkAtRest();
+  }
+
   #poll(member: Member, lastKnown = this.#leadership): void {
     if (member.state === 'dead' || member.state === 'frozen') return;
     const isHealthy = member.state === 'healthy';
@@ -185,5 +192,8 @@ export class RoutedMembers {
   #emit(event: RouterEvent): void {
     this.#readCheck.recordEvent(event);
     this.#router.handle(event, this.#now);
+    // Most events are ticks and states, which change little.
+    if (event.type !== 'tick' && event.type !== 'node-state')
+      this.#router.checkInvariants(this.#now);
   }
 }

@@ -58,6 +58,7 @@ export class SerializableWorld {
       if (serializable && reply.linearizable)
         this.#note('repeated read', () => `at revision ${lastRevision}`);
     }
+    this.#members.checkAtRest();
   }
 
   /** As in etcd, only the payload says whether a read is serializable. */

@@ -57,6 +57,7 @@ export class RangeWorld {
       this.#wire.encodeResponse(this.#execute(request) as EtcdResult),
     );
     const result = this.#readPages(new RangePages(range, random.integer(1, 10)));
+    this.#members.checkAtRest();
     if (typeof result === 'string') {
       this.#note('failed range', () => result);
       if (!this.#isInevitable(result, revision)) throw new Error(`a range failed with ${result}`);

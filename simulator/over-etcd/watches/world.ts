@@ -17,6 +17,7 @@ const STEPS = 600;
 const CALM_STEPS_MAX = 10_000;
 const STEP_MS = 10;
 const TICK_MS = 150;
+const RECOUNT_MS = 70;
 const KEYS = ['a', 'b', 'c', 'd'];
 const USERS = ['alice', 'alice', 'alice', 'bob'];
 /** Three large values fit into the pool, and four do not. */
@@ -141,6 +142,10 @@ export class WatchWorld {
       streams().length + this.#pool.bytes === 0,
       'a stream or memory remains after the last watch',
     );
+    for (const { proxy } of this.#members) {
+      proxy.checkInvariants();
+      check(proxy.size === 0, 'a watch remains after its result');
+    }
   }
 
   #await(violation: string, holds: () => boolean): void {
@@ -157,7 +162,9 @@ export class WatchWorld {
     for (const { model, proxy } of this.#members) {
       model.step(pace);
       if (this.#nowMs % TICK_MS === 0) proxy.tick(model.revision, this.#nowMs);
+      if (this.#nowMs % RECOUNT_MS === 0) proxy.checkInvariants();
     }
+    if (this.#nowMs % RECOUNT_MS === 0) this.#pool.checkInvariants();
     this.#attempts.forEach((attempt, id) => {
       if (attempt.credit > 0 || !this.#random.chance(attempt.client.pace)) return;
       attempt.credit = 2;

@@ -179,7 +179,10 @@ export const clientSession: Target<{ endpoints: number; steps: readonly Said[] }
   take(input) {
     const caller = new Caller(input.endpoints);
     caller.say({ say: 'call', kind: write, timeoutMs: 0 });
-    for (const step of input.steps) caller.say(step);
+    for (const step of input.steps) {
+      caller.say(step);
+      caller.session.checkInvariants();
+    }
     caller.checkSettled();
     return caller.hasSucceeded ? 'accepted' : 'refused';
   },

@@ -147,6 +147,9 @@ class RouterHarness {
       case 'stop':
         this.handle({ type: 'stop' });
     }
+    this.router.checkInvariants(this.now);
+    this.#memory.checkInvariants();
+    this.#streams.checkInvariants(new Set<number>(CLIENTS));
   }
 
   /** The maximum number of deadlines in a period. A state machine that needs more is in a busy loop. */

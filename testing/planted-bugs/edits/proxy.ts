@@ -1,3 +1,62 @@
+/** Bugs in the bookkeeping of the proxy, the admission and the client's session. */
+import { COURSES } from '#simulator/cluster/etcd-api/courses.js';
 import type { Edit } from './edit.js';
 
-export const PROXY_EDITS: readonly Edit[] = [];
+export const PROXY_EDITS: readonly Edit[] = [
+  {
+    name: 'the router never lowers the bytes of its queue',
+    file: 'services/proxy/election-queue.ts',
+    right: 'this.#bytes -= pending.bytes;',
+    wrong: '',
+    symptom: 'the election queue counts its bytes',
+    course: COURSES.locks,
+  },
+  {
+    name: 'the router waits for ever for a withdrawn call',
+    file: 'core/envelope/outgoing-calls.ts',
+    right: 'this.#withdrawn.delete(id);',
+    wrong: '',
+    symptom: 'the server has ended each withdrawn call',
+    course: COURSES.locks,
+  },
+  {
+    name: 'the admission keeps a watch that has ended',
+    file: 'core/admission/stream-admission.ts',
+    right: 'if (!more) this.#streaming.delete(id);',
+    wrong: 'if (!more) continue;',
+    symptom: 'the router has the calls that a connection awaits',
+    course: { ...COURSES.locks, fixed: { ...COURSES.locks.fixed, watchers: 2 } },
+  },
+  {
+    name: 'a watch stream keeps the call of a cancelled watch',
+    file: 'services/proxy/api/watches/watch-stream.ts',
+    right: 'this.#byCallId.delete(watch.callId);',
+    wrong: '',
+    symptom: 'each watch of a stream has a call, or is paused',
+    course: COURSES.watches,
+  },
+  {
+    name: 'a client awaits a write that has its answer',
+    file: 'services/client/session/session.ts',
+    right: 'this.#writeSession.release(call, /* succeeded */ true);',
+    wrong: '',
+    symptom: 'a session awaits only unsettled writes',
+    course: COURSES.locks,
+  },
+  {
+    name: 'a watch in front of etcd never lowers its queued bytes',
+    file: 'services/proxy/over-etcd/watches/member-watch.ts',
+    right: 'this.#queuedBytes -= message.payload.length;',
+    wrong: '',
+    symptom: 'a watch counts its queued bytes',
+    course: 'over etcd',
+  },
+  {
+    name: 'a write in front of etcd keeps its record',
+    file: 'services/proxy/over-etcd/exactly-once/records.ts',
+    right: 'this.#freeRecords.push(record);',
+    wrong: '',
+    symptom: 'each record is free again',
+    course: 'over etcd',
+  },
+];

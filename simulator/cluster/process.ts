@@ -109,6 +109,8 @@ export interface Environment {
   readonly now: number;
   /** `new Replica`, unless a test observes the replicas. */
   readonly makeReplica: ReplicaMaker;
+  /** Whether the decisions of nodes and proxies must be justified (invariants/decisions). */
+  readonly judgesDecisions?: boolean;
   /** Sends an event to a process later. It is dropped if the process has restarted by then. */
   schedule(process: Addressee, delayMs: number, signal: Signal): void;
   count(what: string): void;

@@ -6,6 +6,7 @@ import { AdmittedStreams } from './admitted-streams.js';
 import type { Welcome } from '#core/envelope/frames.js';
 import { ApiServer } from './etcd-api/server.js';
 import { checkRouting, QUEUE_REQUESTS_AT_ONCE } from './invariants/bounded-routing.js';
+import { JudgedRouter } from './invariants/decisions/judged-router.js';
 import { MonotonicReads } from './invariants/monotonic-reads.js';
 import { checkUnanswered, requestsMaxOf } from './invariants/unanswered.js';
 import { ClusterIdentity, Router, ROUTER_DEFAULTS, ROUTER_RULES } from './state-machines.js';
@@ -135,7 +136,7 @@ export class SimulatedProxy extends Process {
     const rules = this.world.rules.router ?? ROUTER_RULES;
     const readCheck = new MonotonicReads();
     this.readChecks.push(readCheck);
-    this.router = new Router(
+    this.router = this.createRouter(
       {
         ...ROUTER_DEFAULTS,
         queueRequestsAtOnce: QUEUE_REQUESTS_AT_ONCE,
@@ -193,6 +194,11 @@ export class SimulatedProxy extends Process {
       reportConflict: (message) => this.say(message ?? 'sees no second cluster any more'),
     };
     return new ClusterIdentity(this.world.clusterId, listed, ports, this.world.rules.identity);
+  }
+
+  private createRouter(...[config, ports, rules]: ConstructorParameters<typeof Router>): Router {
+    if (this.world.judgesDecisions !== true) return new Router(config, ports, rules);
+    return new JudgedRouter(this.name, config, ports, rules);
   }
 
   private routerClient(id: number): RouterClient {

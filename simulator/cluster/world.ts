@@ -12,6 +12,7 @@ import { Faults } from './faults/faults.js';
 import type { FaultEvent } from './faults/fault-context.js';
 import { Invariants, type InvariantsOptions } from './invariants/index.js';
 import { DataRecounts } from './invariants/data-recounts.js';
+import { JudgedReplica } from './invariants/decisions/judged-replica.js';
 import { KeyDeadlines } from './invariants/key-deadlines.js';
 import { LeaseTerms } from './invariants/lease-terms.js';
 import { Recounts } from './invariants/recounts.js';
@@ -68,6 +69,8 @@ export class World extends Simulation<WorldEvent> {
   /** It is null if no client writes keys with a time to live. */
   readonly keyDeadlines = counterClientsOf(this.plan) > 0 ? new KeyDeadlines(this.reference) : null;
   readonly invariants: Invariants;
+  /** It is false if a test replaces rules or replicas, which then decide differently. */
+  readonly judgesDecisions: boolean;
   readonly faults: Faults;
   readonly losses: Losses;
   readonly operator: Operator;
@@ -88,7 +91,11 @@ export class World extends Simulation<WorldEvent> {
       plan.largeValueBytes,
       plan.crowdCallChance,
     );
-    super(plan, trace, wire, random, options);
+    const judgesDecisions = (options.rules ?? options.makeReplica ?? options.broken) === undefined;
+    const makeReplica: SimulationOptions['makeReplica'] = (config, from, ports) =>
+      new JudgedReplica(config, from, ports, this.invariants.committedLog.entries);
+    super(plan, trace, wire, random, judgesDecisions ? { ...options, makeReplica } : options);
+    this.judgesDecisions = judgesDecisions;
     this.workload = options.workload ?? drawn;
     this.examineEveryMs = options.examineEveryMs ?? EXAMINE_EVERY_MS;
     const voters = Array.from({ length: plan.nodes }, (_, i) => namedNode(i).id);

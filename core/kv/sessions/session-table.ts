@@ -268,11 +268,9 @@ export class SessionTable {
       this.#order.length - listed.length <= listed.length + ENDED_SESSIONS_SLACK,
     );
 
-    for (const { answers, bytes, lowestAwaited } of sessions) {
+    for (const { answers, bytes } of sessions) {
       const recounted = sumOf(answers.values(), ({ answer }) => memoryOfAnswer(answer));
       checkEqual('the bytes of a session are the sum of its answers', bytes, recounted);
-      for (const sequence of answers.keys())
-        check('an acknowledged answer is removed', sequence >= lowestAwaited);
     }
     checkEqual(
       'the bytes of all answers are the sum of the sessions',

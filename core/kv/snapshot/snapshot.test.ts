@@ -239,6 +239,7 @@ describe('a state that does not fit together', () => {
     ['a deletion of a deleted key', [head, a, old(2), deletion(3), deletion(4)], 5, 'not there'],
     ['a session twice', [head, a, session(4), session(4)], 4, 'out of order'],
     ['a broken answer', [head, a, session(4).replace('[]', '[[1,0,"why"]]')], 3, 'unknown code'],
+    ['an answer twice', [head, a, session(4).replace('[]', '[[1,0,1],[1,0,1]]')], 3, 'two answers'],
     ['a broken head', [head.replace('9', '1')], 1, '"compacted" after "revision"'],
   ])('%s', (_name, lines, line, why) => {
     expect(() => storeFrom(lines, 7)).toThrow(SnapshotMalformed);

@@ -259,6 +259,7 @@ function decodeOldVersion(json: JsonObject): Pair {
 function decodeSession(json: JsonObject): SessionState {
   const answers = readList(json, 'answers').map(decodeStoredAnswer);
   if (answers.length > OUTSTANDING_MAX) throw new Malformed('has too many answers');
+  if (new Map(answers).size < answers.length) throw new Malformed('has two answers to one write');
   const session = readCount(json, 'session');
   return {
     session,

@@ -221,6 +221,8 @@ describe('a state that does not fit together', () => {
     ['an empty key', [head, a.replace('"a"', '""')], 2, 'empty key'],
     ['a key from the future', [head, a.replace('"mod":5', '"mod":10')], 2, 'newer than the state'],
     ['a fraction', [head, a.replace('"mod":5', '"mod":5.5')], 2, '"mod"'],
+    ['revision 0', [head, a.replace('"mod":5', '"mod":0')], 2, '"mod" 0'],
+    ['a deletion at revision 0', [head, a, deletion(0)], 3, '"mod" 0'],
     ['version 0', [head, a.replace('"version":2', '"version":0')], 2, 'begin at 1'],
     [
       'an old version of nothing',

@@ -225,8 +225,8 @@ function parsePlainKeyLine(text: string): Extract<StateLine, { kind: 'key' }> | 
   if (deadlineMs === -1) return null;
   const lease = deadlineMs === null ? parseCount(after[4]) : encodeDeadline(deadlineMs);
   const sub = parseCount(after[6]);
-  // `parseCount` returns -1 for a number above 2^53 - 1. The general parser handles that case.
-  if (createRevision < 0 || modRevision < 0 || version < 0 || lease < 0 || sub < 0) return null;
+  // `parseCount` returns -1 for a number above 2^53 - 1. The general parser handles that case, and revision 0.
+  if (createRevision < 0 || modRevision < 1 || version < 0 || lease < 0 || sub < 0) return null;
   const pair = { key, value, createRevision, modRevision, version, lease };
   return { kind: 'key', pair, sub };
 }
@@ -243,7 +243,7 @@ function decodePair(json: JsonObject): Pair {
     key: readBytes(json, 'key'),
     value: readBytes(json, 'value'),
     createRevision: readCount(json, 'create'),
-    modRevision: readCount(json, 'mod'),
+    modRevision: readModRevision(json),
     version: readCount(json, 'version'),
     lease: decodeLeaseField(json),
   };
@@ -253,7 +253,14 @@ function decodePair(json: JsonObject): Pair {
 
 function decodeOldVersion(json: JsonObject): Pair {
   if (!readFlag(json, 'deleted')) return decodePair(json);
-  return tombstone(readBytes(json, 'key'), readCount(json, 'mod'));
+  return tombstone(readBytes(json, 'key'), readModRevision(json));
+}
+
+/** An item that is not deleted has 0 as the revision of its deletion. So no change may have that revision. */
+function readModRevision(json: JsonObject): number {
+  const revision = readCount(json, 'mod');
+  if (revision === 0) throw new Malformed('has "mod" 0; revisions begin at 1');
+  return revision;
 }
 
 function decodeSession(json: JsonObject): SessionState {

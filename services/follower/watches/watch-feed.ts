@@ -52,6 +52,8 @@ export interface OpenWatch {
   credit: number;
   /** Whether the client waits for a progress notification. */
   owesProgress: boolean;
+  /** The `sentRevision` that the watch brings to its next topic. A feed may have read further without a message. */
+  sentRevision: number;
   state: Topic | Waiting;
 }
 
@@ -143,6 +145,7 @@ export class WatchFeed {
     // The watch must not join a topic that is sending, because that message has changes from before the watch's
     // position.
     if (existing?.remainingRecipients === null) {
+      existing.sentRevision = Math.min(existing.sentRevision, watch.sentRevision);
       existing.watches.add(watch);
       watch.state = existing;
       this.#trackPartial(existing, next);
@@ -158,7 +161,7 @@ export class WatchFeed {
       watches: new Set([watch]),
       changes: [],
       remainingRecipients: null,
-      sentRevision: next.revision - 1,
+      sentRevision: watch.sentRevision,
       isCompacted: false,
     };
     watch.state = this.#newestTopic = topic;
@@ -190,6 +193,7 @@ export class WatchFeed {
 
   /** Stops serving the watch. The caller must give it another state, or drop it. */
   delete(watch: OpenWatch, topic: Topic): void {
+    watch.sentRevision = topic.sentRevision;
     topic.watches.delete(watch);
     if (topic.watches.size === 0) this.#forget(topic);
   }

@@ -521,3 +521,22 @@ test('a long key in the position counts for the size of the messages of one even
   }
   expect(sent).toBe(200);
 });
+
+test.each([0, 1])(
+  'a watch that catches up without a change gets its position, beside %i equal ones',
+  (others) => {
+    const driver = new Driver();
+    const { store } = driver;
+    for (const value of ['1', '2', '3']) driver.do(put('other', value));
+    const watches = new Watches(() => 0);
+    const wants = wanting({ key: 'quiet', end: null });
+    if (others > 0) watches.add(read(1, wants), store, 0);
+    watches.add(read(2, { ...wants, from: { revision: 2, sub: 0, key: '' } }), store, 0);
+    while (watches.deadline <= 0) expect(watches.next(store, 0)).toEqual([]);
+
+    const [progress] = watches.next(store, PROGRESS_EVERY_MS);
+
+    expect(progress?.reads.map(({ id }) => id)).toContain(2);
+    expect(progress?.result.revision).toBe(store.revision);
+  },
+);

@@ -122,6 +122,7 @@ export class Watches {
       // A resumed watch gets a new position soon. Otherwise repeated failovers would leave the watch with its old
       // position.
       owesProgress: isResumed,
+      sentRevision: next.revision - 1,
       state: { kind: 'behind', next },
     };
     const open = this.#open.get(connection) ?? new Map<number, OpenWatch>();

@@ -34,7 +34,7 @@ const AIMS: readonly PlanOverrides[] = [
   {
     nodes: 5,
     kinds: ['add-member', 'remove-member', 'rot', 'wipe'],
-    fixed: { ...FEW_CLIENTS, spares: 3, clients: 1, thinkMs: 100 },
+    fixed: { ...FEW_CLIENTS, spares: 3, clients: 1, thinkMs: 100, etcdClients: { inquirers: 1 } },
   },
   // Writes arrive after their repetition, or after the end of their session.
   {

@@ -137,11 +137,12 @@ function drawEtcdClients(
   random: Random,
   capacity: number,
 ): Pick<Plan, 'etcdClients' | 'hasUsers' | 'maintainers'> {
-  if (!random.chance(0.35)) return {};
+  if (!random.chance(0.35)) return { etcdClients: { inquirers: 1 } };
   const etcdClients = {
     callers: random.pick([0, 1, 2]),
     watchers: random.pick([0, 1, 2]),
     contenders: random.pick([0, 2, 3]),
+    inquirers: 1,
   };
   const hasUsers = capacity === 0 && random.chance(0.6);
   return { etcdClients, hasUsers, maintainers: hasUsers ? random.pick([0, 1, 2]) : 0 };

@@ -108,6 +108,8 @@ export interface EtcdClients {
   readonly watchers?: number;
   /** They compete for a lock or in an election. */
   readonly contenders?: number;
+  /** They ask for ranges with options, for leases, and for the members. */
+  readonly inquirers?: number;
 }
 
 /** Values that are set instead of drawn from the seed. */

@@ -8,6 +8,7 @@ import { LeaseGrantResponse, LeaseKeepAliveResponse } from '#proto/generated/mes
 import { encodeRequest } from '#services/client/session/encoded-request.js';
 import type { EncodedRequest, Settlement } from '#services/client/session/session-types.js';
 import { ClientProcess } from './client-process.js';
+import { PropertyBroken } from '../invariants/broken.js';
 import type { LeaseTerms } from '../invariants/lease-terms.js';
 import type { Environment, Process, Timer } from '../process.js';
 
@@ -127,6 +128,9 @@ export class LeaseHolder extends ClientProcess {
       const keepAlivesLeft = this.random.integer(0, KEEP_ALIVES_MAX);
       this.held = { lease, ttlMs: ttl * 1_000, isAttached: false, keepAlivesLeft };
     } else if (held !== null && operation.kind === 'keep-alive') {
+      const { TTL: ttl } = decode(LeaseKeepAliveResponse, payload);
+      if (ttl * 1_000 !== held.ttlMs)
+        throw new PropertyBroken('lease', `a keep-alive gives ${ttl} s, not the granted time`);
       this.terms.alive(held.lease, held.ttlMs, at);
       held.keepAlivesLeft -= 1;
     } else if (held !== null) {

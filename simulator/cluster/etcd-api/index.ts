@@ -11,6 +11,7 @@ import { ApiCaller } from './caller.js';
 import type { Candidates } from './candidates.js';
 import type { ApiClient, ClientSetup } from './client.js';
 import { Contender } from './contender.js';
+import { Inquirer } from './inquirer.js';
 import { Intruder } from './intruder.js';
 import { Maintainer } from './maintainer.js';
 import { StreamWatcher } from './stream-watcher.js';
@@ -40,7 +41,7 @@ export function makeApiClients(
   newestRevision: () => number,
 ): ApiClient[] {
   const { plan, proxies, workload, history, reference, candidates } = world;
-  const { callers = 0, watchers = 0, contenders = 0 } = plan.etcdClients ?? {};
+  const { callers = 0, watchers = 0, contenders = 0, inquirers = 0 } = plan.etcdClients ?? {};
   const random = ownRandom(plan.seed, 'etcd clients');
   const clients: ApiClient[] = [];
   const setup = (name: string): ClientSetup => {
@@ -68,6 +69,9 @@ export function makeApiClients(
   const maintainers = plan.hasUsers === true ? (plan.maintainers ?? 0) : 0;
   for (let at = 1; at <= maintainers; at++) {
     clients.push(new Maintainer(setup(`maintainer${at}`), world.invariants.operatorAnswers));
+  }
+  for (let at = 1; at <= inquirers; at++) {
+    clients.push(new Inquirer(setup(`inquirer${at}`), reference, terms, world.invariants.changes));
   }
   return clients;
 }

@@ -41,6 +41,8 @@ interface WatchStream {
 const ALL_WATCHES = -1;
 const WATCHES_MAX = 4;
 const PAUSE_MS = 300;
+/** After the faults, the client or its proxy may first have to notice a dead connection. */
+const NOTIFIED_WITHIN_MS = 30_000;
 const RANGES = [
   { key: '\0', rangeEnd: '\0' },
   { key: '\0', rangeEnd: '\0' },
@@ -90,11 +92,24 @@ export class StreamWatcher extends ApiClient {
       else this.stream?.end();
       yield* this.pause(random.exponential(PAUSE_MS));
     }
+    yield* this.awaitNotifications();
     // As in etcd, a request gets no response while a watch is behind or in the future.
     do {
       this.askProgress();
       yield* this.pause(PAUSE_MS);
     } while (this.stream?.awaitsProgress === true);
+  }
+
+  /** A watch with `progressNotify` gets responses without events or requests, unless it starts in the future. */
+  private *awaitNotifications(): Script {
+    const since = this.world.now;
+    const isWaiting = ({ wanted, notifiedAt, startRevision }: WatchedEvents): boolean =>
+      wanted.progressNotify && notifiedAt < since && startRevision <= this.reference.revision;
+
+    while ([...this.watches].some(isWaiting)) {
+      if (this.world.now > since + NOTIFIED_WITHIN_MS) this.broken('gets no progress notification');
+      yield* this.pause(PAUSE_MS);
+    }
   }
 
   private *keepStream(): Script {
@@ -261,6 +276,7 @@ export class StreamWatcher extends ApiClient {
       return;
     }
     if (events.length === 0) this.world.count('etcd watch: progress of one');
+    watch.notifiedAt = this.world.now;
     watch.took(
       header?.revision ?? 0,
       stream.fragments.splice(0).flatMap((part) => part.events),

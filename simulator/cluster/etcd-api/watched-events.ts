@@ -2,7 +2,7 @@
  * Compares what one watch of etcd's API gets with the committed history: each event of its keys once, in order,
  * and each revision as a whole. No progress is ahead of the events, or behind them. Source: etcd's API guarantees.
  */
-import type { Pair } from '#core/kv/index.js';
+import type { Change, Pair } from '#core/kv/index.js';
 import {
   EventType,
   FilterType,
@@ -11,6 +11,7 @@ import {
 } from '#proto/generated/messages.js';
 import { PropertyBroken } from '../invariants/index.js';
 import type { ReferenceStore } from '../oracle/index.js';
+import { isRightPrevious } from '../oracle/watched-changes.js';
 
 export type Wanted = Omit<WatchCreateRequest, 'watchId' | 'startRevision'>;
 
@@ -21,6 +22,8 @@ export class WatchedEvents {
   startRevision = 0;
   /** The time of that request, ms. */
   askedAt = 0;
+  /** When it last got events, or a progress notification of its own, ms. */
+  notifiedAt = 0;
   /** A watch of the next changes must begin after this revision, because it was committed before the request. */
   private readonly committed: number;
 
@@ -54,9 +57,13 @@ export class WatchedEvents {
       this.broken(`went back from revision ${this.next - 1} to ${revision}`);
     const due = this.due(revision);
     for (let at = 0; at < Math.max(due.length, events.length); at++) {
-      const [got, wanted] = [describeEvent(events[at]), describeChange(due[at])];
-      if (got === wanted && (events[at]?.kv?.value ?? '') === valueOf(due[at])) continue;
+      const [got, wanted] = [describeEvent(events[at]), describeChange(due[at]?.pair)];
+      if (got === wanted && (events[at]?.kv?.value ?? '') === valueOf(due[at]?.pair)) continue;
       this.broken(`got ${got} instead of ${wanted}, in a response up to revision ${revision}`);
+    }
+    for (const [at, event] of events.entries()) {
+      if (!isRightPrevious(event.prevKv ?? null, due[at], this.wanted.prevKv, this.reference))
+        this.broken(`got a wrong previous pair with ${describeEvent(event)}`);
     }
     this.next = Math.max(this.next, revision + 1);
   }
@@ -74,13 +81,13 @@ export class WatchedEvents {
     throw new PropertyBroken('etcd watch', `a watch of ${this.name} ${what}`);
   }
 
-  private due(revision: number): readonly Pair[] {
+  private due(revision: number): readonly Change[] {
     const { key: first, rangeEnd, filters } = this.wanted;
     const isWanted = ({ key, version }: Pair): boolean =>
       (rangeEnd === '' ? key === first : key >= first && (rangeEnd === '\0' || key < rangeEnd)) &&
       !filters.includes(version === 0 ? FilterType.NODELETE : FilterType.NOPUT);
     const changes = this.reference.changes({ revision: this.next, sub: 0, key: '' }, revision);
-    return changes.map(({ pair }) => pair).filter(isWanted);
+    return changes.filter(({ pair }) => isWanted(pair));
   }
 }
 

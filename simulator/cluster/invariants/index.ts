@@ -66,7 +66,7 @@ export class Invariants {
       durability.committed(entry, node);
       this.acknowledged.committed(entry);
       this.changes.committed(entry);
-      this.operatorAnswers.committed(entry);
+      this.operatorAnswers.committed(entry, this.changes.membership);
       onCommitted(entry);
     }, base);
     this.properties = [

@@ -23,13 +23,17 @@ export class LeaseTerms {
     this.aliveUntil.set(lease, until);
   }
 
+  promisedUntil(lease: LeaseId): number {
+    return this.aliveUntil.get(lease) ?? -Infinity;
+  }
+
   revoking(lease: LeaseId): void {
     this.aliveUntil.delete(lease);
   }
 
   /** A request that was sent at this time got the answer that the lease does not exist. */
   missing(lease: LeaseId, sentAt: number): void {
-    const until = this.aliveUntil.get(lease) ?? -Infinity;
+    const until = this.promisedUntil(lease);
     if (this.ended.has(lease) || sentAt >= until) return;
     throw new PropertyBroken('lease', `lease ${String(lease)} is unknown, but has not ended`);
   }
@@ -39,7 +43,7 @@ export class LeaseTerms {
     const command = decodeCommand(body.text);
     if (command.kind !== 'expire-lease') return;
     const { lease } = command;
-    const until = this.aliveUntil.get(lease) ?? -Infinity;
+    const until = this.promisedUntil(lease);
     if (now < until) this.broken(lease, now, until);
     if (!this.ended.has(lease)) this.ended.set(lease, now);
   }

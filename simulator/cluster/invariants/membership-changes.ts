@@ -11,8 +11,12 @@ import type { NodeView, Property } from './view.js';
 export class MembershipChanges implements Property {
   /** The membership in the log of each leader, with the leader's term. */
   private readonly seen = new Map<number, { term: number; membership: Membership }>();
+  /** The highest id that any member has had. */
+  highestId: number;
 
-  constructor(public membership: Membership) {}
+  constructor(public membership: Membership) {
+    this.highestId = Math.max(...membership.voters);
+  }
 
   committed({ index, body }: Entry): void {
     if (body.kind !== 'membership') return;
@@ -27,6 +31,7 @@ export class MembershipChanges implements Property {
       );
     }
     this.membership = body.membership;
+    this.highestId = Math.max(this.highestId, ...next, ...body.membership.learners);
   }
 
   stepped({ id, name, replica }: NodeView): void {

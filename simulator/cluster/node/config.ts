@@ -99,6 +99,9 @@ export function replicaConfigOf(
     },
     bounds: boundsOf(plan),
     readTimeoutMs: plan.callTimeoutMs,
+    // The ranges of an inquirer then have several parts, with writes and faults between them.
+    ...(plan.etcdClients?.inquirers !== undefined &&
+      plan.sliceUnits < 100 && { partKeys: plan.large ? 40 : 4, partPauseMs: 4 }),
     // Small parts, so that a range that the flooder does not read stays open.
     ...(kindsOf(plan).has('flood') && { partKeys: 1, partPauseMs: 4 }),
     // A revision with a hundred keys is then sent in several messages.

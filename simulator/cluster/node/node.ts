@@ -3,7 +3,7 @@ import { AdmittedStreams } from '../admitted-streams.js';
 import { productionRules } from '#core/kv/index.js';
 import type { MembershipChange, NodeId } from '#core/raft/index.js';
 import type { Refusal } from '#core/storage/index.js';
-import type { NodeState } from '#core/envelope/frames.js';
+import type { NodeState, Reply } from '#core/envelope/frames.js';
 import { SimulatedDisk } from '../disk/disk.js';
 import { describeReport } from '../state-machines.js';
 import type { PeerMessage, RecoveredReplica, Replica, Report } from '../state-machines.js';
@@ -28,6 +28,9 @@ import { WallClock } from './wall-clock.js';
 /** An observer that is called after each event of a node. */
 export interface NodeWatch {
   started(node: SimulatedNode): void;
+  /** The node is about to handle this event. */
+  handling?(node: SimulatedNode, event: Parameters<Replica['handle']>[0]): void;
+  replied?(node: SimulatedNode, connection: number, replies: readonly Reply[]): void;
   stepped(node: SimulatedNode): void;
   stopped(node: SimulatedNode): void;
   /** The node refuses to start because its directory is damaged. */
@@ -143,6 +146,11 @@ export class SimulatedNode extends Process implements PeersOwner {
     this.death = 'process';
     this.crash('is killed');
     this.death = null;
+  }
+
+  /** The bytes in the send buffer of each connection. */
+  unreadBytes(): number {
+    return 0;
   }
 
   /** Makes the node campaign, as if its election timer had expired. Returns false if the node does not run. */
@@ -354,9 +362,10 @@ export class SimulatedNode extends Process implements PeersOwner {
         send: (to, message) => this.peers.send(to, message),
         reply: (connection, replies) => {
           this.detail(() => `answers on ${String(connection)}: ${listed(replies, showReply)}`);
+          this.watch.replied?.(this, connection, replies);
           this.streams?.reply(connection, replies);
         },
-        unread: () => 0,
+        unread: () => this.unreadBytes(),
         publish: (state) => {
           this.clientStreams.publish(this.stateOnWire(state));
         },
@@ -398,6 +407,7 @@ export class SimulatedNode extends Process implements PeersOwner {
 
   step(event: Parameters<Replica['handle']>[0]): void {
     if (this.replica === null) return;
+    this.watch.handling?.(this, event);
     this.replica.handle(event, this.clock);
     this.afterStep();
   }

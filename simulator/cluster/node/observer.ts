@@ -1,5 +1,7 @@
 /** Observes the nodes: checks all properties after each event, and counts the events that must happen sometimes. */
+import type { Reply } from '#core/envelope/frames.js';
 import type { NodeId } from '#core/raft/index.js';
+import type { ReplicaEvent } from '#services/node/ports.js';
 import { PropertyBroken } from '../invariants/broken.js';
 import { ServedState } from '../invariants/served-state.js';
 import type { Invariants } from '../invariants/index.js';
@@ -7,6 +9,8 @@ import type { KeyDeadlines } from '../invariants/key-deadlines.js';
 import type { Losses } from '../faults/losses.js';
 import type { PeerMessage, Report } from '../state-machines.js';
 import type { NodeWatch, SimulatedNode } from './node.js';
+import { NodePromises } from './promises.js';
+import type { ReferenceStore } from '../oracle/index.js';
 import type { NodeViews } from './views.js';
 import type { Random } from '../random.js';
 
@@ -15,6 +19,7 @@ export interface ObservedWorld {
   readonly plan: { readonly trailingEntries: number };
   readonly invariants: Invariants;
   readonly keyDeadlines: KeyDeadlines | null;
+  readonly reference: ReferenceStore;
   readonly views: NodeViews;
   readonly losses: Losses;
   readonly operator: { replace(lost: SimulatedNode): void };
@@ -37,6 +42,7 @@ export class NodeObserver implements NodeWatch {
   /** For each node: its newest ReadIndex request that the leader has not answered. */
   private readonly questions = new Map<number, number>();
   private readonly servedState = new ServedState();
+  private readonly promises = new Map<SimulatedNode, NodePromises>();
   /** The newest revision that any node has applied. */
   newestRevision = 0;
 
@@ -56,6 +62,15 @@ export class NodeObserver implements NodeWatch {
     }
     invariants.started(view);
     this.servedState.started(view, views.all, node.clock);
+    this.promises.set(node, new NodePromises(node.name, view.replica, this.world.reference));
+  }
+
+  handling(node: SimulatedNode, event: ReplicaEvent): void {
+    this.promises.get(node)?.handling(event, node.clock);
+  }
+
+  replied(node: SimulatedNode, connection: number, replies: readonly Reply[]): void {
+    this.promises.get(node)?.reads.replied(connection, replies, node.clock);
   }
 
   stepped(node: SimulatedNode): void {
@@ -67,12 +82,14 @@ export class NodeObserver implements NodeWatch {
     this.world.keyDeadlines?.stepped(view.replica, node.wallClock.ms, this.world.now);
     this.world.invariants.stepped(view);
     this.servedState.stepped(view, node.clock);
+    this.promises.get(node)?.stepped(node.clock, node.unreadBytes());
     const { revision } = view.replica.store;
     if (revision > this.newestRevision) this.newestRevision = revision;
   }
 
   stopped(node: SimulatedNode): void {
     this.world.views.down(node);
+    this.promises.delete(node);
     if (node.leaving) this.world.faults.restartLater(node, this.world.random);
   }
 

@@ -3,17 +3,21 @@
  * return what this copy has at that revision. So no read comes from the future, from a fork, or from an incomplete
  * snapshot.
  */
+import { isGrantedLease } from '#core/api/reserved.js';
 import type {
   Applied,
   Command,
   HistoryChange,
   HistoryPosition,
+  LeaseId,
+  LeaseView,
   Pair,
   RangeResult,
 } from '#core/kv/index.js';
 import { decodeCommand, productionRules, Store } from '#core/kv/index.js';
 import type { Entry } from '#core/raft/index.js';
 import { rangeOf, statusOf } from '../clients/actions.js';
+import { PropertyBroken } from '../invariants/broken.js';
 import type { HistoryCall } from './history.js';
 import { describe } from './history.js';
 
@@ -34,6 +38,7 @@ export class ReferenceStore {
   private hadSpace = true;
   private readonly store = new Store({ ...productionRules, hasSpace: () => this.hadSpace });
   private readonly written = new Set<string>();
+  private readonly listeners = new Set<() => void>();
 
   constructor(private readonly count: (what: string) => void = () => undefined) {}
 
@@ -62,7 +67,43 @@ export class ReferenceStore {
     return (this.store.read(rangeOf(name, true, revision)) as RangeResult).pairs;
   }
 
+  /** All pairs at this revision (0: the newest). */
+  pairsAt(revision: number): readonly Pair[] {
+    const range = { ...rangeOf('\0', false, revision), end: '\0' };
+    return (this.store.read(range) as RangeResult).pairs;
+  }
+
+  get leases(): readonly LeaseView[] {
+    return this.store.leases();
+  }
+
+  /** It looks at each pair, and does not trust the store's index of the leases. */
+  keysOf(lease: LeaseId): string[] {
+    return this.pairsAt(0).flatMap((pair) => (pair.lease === lease ? pair.key : []));
+  }
+
+  /** Calls the listener after each committed entry. Returns the function that ends this. */
+  listen(listener: () => void): () => void {
+    this.listeners.add(listener);
+    return () => this.listeners.delete(listener);
+  }
+
   committed(entry: Entry): void {
+    const { leaseCount } = this.store;
+    this.apply(entry);
+    if (this.store.leaseCount < leaseCount) this.checkLeasedKeys();
+    for (const listener of this.listeners) listener();
+  }
+
+  /** Keys end with their lease. This copy runs the code of the nodes, so no comparison with them would show that. */
+  private checkLeasedKeys(): void {
+    for (const pair of this.pairsAt(0)) {
+      if (isGrantedLease(pair.lease) && this.store.leaseOf(pair.lease) === undefined)
+        throw new PropertyBroken('lease', `${pair.key} outlives its lease ${pair.lease}`);
+    }
+  }
+
+  private apply(entry: Entry): void {
     const { body, index } = entry;
     if (body.kind !== 'command') {
       for (const store of [this.compacted, this.store]) {

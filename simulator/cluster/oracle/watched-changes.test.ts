@@ -15,7 +15,7 @@ const ALL: Watch = {
   isResumed: false,
   puts: true,
   deletes: true,
-  previous: false,
+  previous: true,
 };
 
 /** Revision 2 puts a, 3 puts two keys of b, and 4 deletes a. */

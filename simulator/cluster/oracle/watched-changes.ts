@@ -4,7 +4,14 @@
  */
 import { isBefore, startOf } from '#core/kv/data/history-position.js';
 import { inRange } from '#core/kv/data/key-range.js';
-import type { Change, HistoryChange, HistoryPosition, Watch, WatchResult } from '#core/kv/index.js';
+import type {
+  Change,
+  HistoryChange,
+  HistoryPosition,
+  Pair,
+  Watch,
+  WatchResult,
+} from '#core/kv/index.js';
 import { PropertyBroken } from '../invariants/broken.js';
 import type { ReferenceStore } from './reference-store.js';
 
@@ -59,6 +66,11 @@ export class WatchedChanges {
       const text = `got ${shown(changes[place])} instead of ${shown(due[place])}`;
       this.broken(`${text}, in a message up to revision ${String(revision)}`);
     }
+    for (const [at, { previous }] of changes.entries()) {
+      if (!isRightPrevious(previous, due[at], this.wants.previous, this.reference))
+        this.broken(`got a wrong previous pair with ${shown(due[at])}`);
+    }
+
     this.isPartial = isPartial;
     const last = due[changes.length - 1];
     if (!isPartial)
@@ -93,8 +105,20 @@ export class WatchedChanges {
   }
 }
 
+/** A watch gets the previous pair only if it wants it. As in etcd, a compaction may have removed that pair. */
+export function isRightPrevious(
+  previous: Pair | null,
+  due: Change | undefined,
+  isWanted: boolean,
+  { compactedRevision }: ReferenceStore,
+): boolean {
+  if (!isWanted || due === undefined || due.previous === null) return previous === null;
+  if (previous === null) return due.pair.modRevision <= compactedRevision;
+  return isSame({ pair: previous }, { pair: due.previous });
+}
+
 /** For a deletion, only the key and the revision have a meaning. */
-function isSame({ pair }: Change, other: Change | undefined): boolean {
+function isSame({ pair }: Pick<Change, 'pair'>, other: Pick<Change, 'pair'> | undefined): boolean {
   if (other === undefined) return false;
   const { key, modRevision, version, value, createRevision, lease } = other.pair;
   if (pair.key !== key || pair.modRevision !== modRevision || pair.version !== version)

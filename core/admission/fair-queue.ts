@@ -169,7 +169,10 @@ export class FairQueue {
   }
 
   #listShares(): Share[] {
-    return Object.values(this.#shares).flatMap((lane) => [...lane.values()]);
+    const shares: Share[] = [];
+    for (const lane of Object.values(this.#shares))
+      for (const share of lane.values()) shares.push(share);
+    return shares;
   }
 
   readonly #leave = (entry: Entry): void => {

@@ -239,6 +239,7 @@ export class PasswordChecks {
   }
 
   checkInvariants(now: number): void {
+    this.#queue.checkInvariants();
     if (this.#queue.size === 0) return;
 
     const hasThreads = this.#dependencies.ports.passwords?.parallel !== 0;
@@ -254,6 +255,7 @@ export class PasswordChecks {
   }
 
   checkAtRest(): void {
+    this.#queue.checkAtRest();
     checkEqual('each job for a password ends', this.#running.size, 0);
   }
 }

@@ -43,6 +43,7 @@ export class SessionLimit {
   }
 
   checkInvariants(open: Pick<OpenRequests, 'has'>): void {
+    this.#sessions.checkInvariants([...this.#clients.values()]);
     for (const [connection, { placeholders }] of this.#clients)
       for (const id of placeholders.keys())
         check('only an open request reserves a session', open.has(connection, id));

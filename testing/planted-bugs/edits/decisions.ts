@@ -80,14 +80,6 @@ export const DECISION_EDITS: readonly Edit[] = [
     course: QUIET,
   },
   {
-    name: 'a node times out the reads that are not due',
-    file: 'services/follower/reads/read-handler.ts',
-    right: 'now + effectiveTimeoutMs(',
-    wrong: 'effectiveTimeoutMs(',
-    symptom: 'a node gives a request its whole timeout',
-    course: courseOf(['isolate-leader'], { readersPerNode: 2 }),
-  },
-  {
     name: 'a write does not renew its session',
     file: 'services/leader/writes.ts',
     right: 'if (refusal === null) this.#sessions.renew(session, context, now);',

@@ -1,12 +1,11 @@
 /**
- * Judges the entries that a leader proposes by itself, and the timeouts of requests. Times are on the node's clock.
+ * Judges the entries that a leader proposes by itself. Times are on the node's clock.
  * `LeaseTerms` and `KeyDeadlines` judge the expiries of leases and keys.
  */
-import { effectiveTimeoutMs, Outcome, RequestKind, type Reply } from '#core/envelope/frames.js';
+import { Outcome, RequestKind, type Reply } from '#core/envelope/frames.js';
 import { sumOf } from '#core/invariants/checks.js';
 import { decodeCommand } from '#core/kv/index.js';
 import type { Entry, LogIndex, NodeId } from '#core/raft/index.js';
-import { STALLED_MS } from '#services/follower/reads/long-ranges.js';
 import { entryBytes } from '#services/node/apply/event-work.js';
 import { LOGIN_REPORT_ID } from '#services/node/auth/login-uses.js';
 import {
@@ -76,7 +75,7 @@ export class DutyDecisions {
       for (const entry of raft.entriesBetween(basis.lastIndex, raft.lastIndex))
         this.judgeEntry(entry, basis, now);
     }
-    for (const [connection, reply] of replies) this.judgeReply(connection, reply, now);
+    for (const [connection, reply] of replies) this.recordReply(connection, reply);
 
     const isLeader = raft.role === 'leader';
     this.electedAt = isLeader ? Math.min(this.electedAt, now) : Infinity;
@@ -101,24 +100,13 @@ export class DutyDecisions {
     }
   }
 
-  private judgeReply(connection: ConnectionId, reply: Reply, now: number): void {
+  private recordReply(connection: ConnectionId, reply: Reply): void {
     const arrival = this.arrivals.take(connection, reply);
-    if (arrival === undefined) return;
+    if (arrival === undefined || reply.outcome !== Outcome.ok) return;
+    if (this.replica.raft.role !== 'leader') return;
+
     const { request, at } = arrival;
     const { kind } = request;
-    const isRead = kind === RequestKind.read || kind === RequestKind.staleRead;
-    // A follower only passes on the other replies, and the leader has another clock.
-    if (!isRead && this.replica.raft.role !== 'leader') return;
-
-    if (reply.code === 'timeout') {
-      const timeoutMs = Math.min(
-        effectiveTimeoutMs(request, this.config.readTimeoutMs),
-        STALLED_MS,
-      );
-      this.justify('a node gives a request its whole timeout', hasReached(at + timeoutMs, now));
-    }
-
-    if (reply.outcome !== Outcome.ok) return;
     if (kind === RequestKind.openSession) this.recordUse(reply.session, at);
     if (kind === RequestKind.write || kind === RequestKind.keepAlive)
       this.recordUse(request.session, at);

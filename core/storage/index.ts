@@ -19,6 +19,7 @@ export {
   SNAPSHOTS,
   IDENTITY,
   isEssentialName,
+  CUT,
   KEYS,
   LOG,
   numberInName,
@@ -27,6 +28,7 @@ export {
   README,
   UNFINISHED,
   RESTORING,
+  snapshotPath,
 } from './paths.js';
 export { encodeCommitted, readIdentity } from './metadata-files.js';
 export { prepareQuarantine } from './recovery/quarantine.js';

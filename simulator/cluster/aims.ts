@@ -1,11 +1,14 @@
 /**
  * Worlds that aim at the situations of `sometimes.ts` that random light worlds reach only once in many seeds. Every
- * fourth seed has one. Whatever a world does not set is still drawn.
+ * fourth seed has one of `AIMS`, and a fifth of the seeds have one of `RECOVERY_AIMS`.
+ * Whatever a world does not set is still drawn.
  */
 import { COURSES } from './etcd-api/courses.js';
 import type { PlanOverrides } from './plan.js';
 
 const SEEDS_PER_AIM = 4;
+/** This many seeds in a row have each of `RECOVERY_AIMS` once. */
+const RECOVERY_PERIOD = 20;
 
 const FEW_CLIENTS: PlanOverrides['fixed'] = {
   electionTimeoutMsMin: 300,
@@ -54,8 +57,82 @@ const AIMS: readonly PlanOverrides[] = [
   COURSES.logins,
 ];
 
+/** Nodes write many snapshots, one line at a time, and keep no log behind them. */
+const SLOW_SNAPSHOTS: PlanOverrides['fixed'] = {
+  ...FEW_CLIENTS,
+  conditions: { delayMin: 0.2, delayMean: 0.5, spikeChance: 0, spikeMs: 20, keepAliveMs: 1_000 },
+  lossChance: 0,
+  duplicateChance: 0,
+  strayChance: 0,
+  diskMsMean: 0.5,
+  chunkMs: 0,
+  faultsMs: 3_000,
+  clients: 2,
+  callersPerClient: 2,
+  thinkMs: 60,
+  largeValueBytes: 0,
+  sliceUnits: 1,
+  snapshotEntries: 10,
+  trailingEntries: 0,
+  historyRevisions: 50,
+};
+
+const RECOVERY_AIMS: readonly PlanOverrides[] = [
+  // The leader's snapshot overtakes the one that a follower writes.
+  {
+    nodes: 3,
+    kinds: ['freeze-in-snapshot', 'damage-chunk'],
+    strikeEveryMs: 400,
+    fixed: { ...SLOW_SNAPSHOTS, watchers: 1 },
+  },
+  // The same with a few KiB for old versions and for the log: writes wait, and a follower drops its keys.
+  {
+    nodes: 3,
+    kinds: ['freeze-in-snapshot'],
+    strikeEveryMs: 300,
+    fixed: {
+      ...SLOW_SNAPSHOTS,
+      memory: { runtime: 0, clients: 1 << 26, data: 0, snapshots: 1_200, log: 4_000 },
+      historyRevisions: 35,
+      chunkBytes: 262_144,
+      watchers: 1,
+    },
+  },
+  // Transfers take so long that newer snapshots replace theirs. Meanwhile rights end, and calls wait for memory.
+  {
+    nodes: 3,
+    kinds: ['freeze-in-snapshot', 'delete-old-snapshot', 'damage-chunk'],
+    strikeEveryMs: 400,
+    fixed: {
+      ...SLOW_SNAPSHOTS,
+      sliceUnits: 1_000,
+      chunkMs: 70,
+      chunkBytes: 1_024,
+      hasUsers: true,
+      hasCostlyCalls: true,
+      etcdClients: { callers: 2 },
+    },
+  },
+  // Deposed leaders crash while they truncate their log, and followers while they replace it. Floods find many keys.
+  {
+    nodes: 3,
+    kinds: ['isolate-leader', 'crash-in-repair', 'failing-disk', 'flood'],
+    strikeEveryMs: 2_000,
+    fixed: {
+      ...SLOW_SNAPSHOTS,
+      sliceUnits: 1_000,
+      snapshotEntries: 100,
+      faultsMs: 6_000,
+      thinkMs: 100,
+      directChance: 0,
+    },
+  },
+];
+
 /** Returns null if the seed has no aim. */
 export function aimOf(seed: number): PlanOverrides | null {
+  if (seed % SEEDS_PER_AIM === 2)
+    return RECOVERY_AIMS[Math.floor((seed % RECOVERY_PERIOD) / SEEDS_PER_AIM)] ?? null;
   if (seed % SEEDS_PER_AIM !== 0) return null;
   return AIMS[(seed / SEEDS_PER_AIM) % AIMS.length] ?? null;
 }

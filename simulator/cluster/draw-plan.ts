@@ -2,8 +2,8 @@
 import { aimOf } from './aims.js';
 import {
   FAULT_KINDS,
+  INDEPENDENT_KINDS,
   MEMBERSHIP_KINDS,
-  type FaultKind,
   type PlannedFault,
 } from './faults/kinds.js';
 import type { NetworkConditions } from './network.js';
@@ -47,12 +47,20 @@ const LIGHT: typeof HEAVY = {
   floodScale: 0.1,
 };
 
+/** Every world has these, unless the caller chooses the faults. */
+const UNLESS_CHOSEN: PlanOverrides['fixed'] = {
+  hasEpochs: true,
+  followsMembers: true,
+  revokesRights: true,
+  floodsLongReads: true,
+};
+
 export function drawPlan(seed: number, overrides: PlanOverrides = {}): Plan {
   const { heavy = false, nodes, kinds, fixed } = overrides;
   const isFree = !heavy && nodes === undefined && kinds === undefined && fixed === undefined;
   const aim = isFree ? aimOf(seed) : null;
   if (aim === null) return drawWith(seed, overrides);
-  return drawWith(seed, { ...aim, fixed: { adaptive: true, hasEpochs: true, ...aim.fixed } });
+  return drawWith(seed, { ...aim, fixed: { adaptive: true, ...UNLESS_CHOSEN, ...aim.fixed } });
 }
 
 function drawWith(seed: number, overrides: PlanOverrides): Plan {
@@ -76,7 +84,7 @@ function drawWith(seed: number, overrides: PlanOverrides): Plan {
     clients,
     callersPerClient,
     faultsMs,
-    strikes: drawStrikes(random, period, spares > 0, overrides.kinds),
+    strikes: drawStrikes(seed, random, period, spares > 0, overrides),
     calls: null,
     electionTimeoutMsMin,
     electionTimeoutMsMax: 2 * electionTimeoutMsMin,
@@ -123,10 +131,11 @@ function drawWith(seed: number, overrides: PlanOverrides): Plan {
     // A caller that chooses the faults looks for something else, unless it asks for these clients.
     ...(overrides.kinds === undefined && drawEtcdClients(random, capacity)),
     ...(overrides.kinds === undefined && { adaptive: random.chance(0.6) }),
-    ...(overrides.kinds === undefined && { hasEpochs: true }),
+    ...(overrides.kinds === undefined && UNLESS_CHOSEN),
     ...(overrides.kinds === undefined && {
       wallClockErrorMsMax: random.pick([0, 200, 3_000, 36_000_000]),
       stressesParallelReads: random.chance(0.5),
+      hasCostlyCalls: random.chance(0.5),
     }),
     ...fixed,
   };
@@ -150,19 +159,21 @@ function drawEtcdClients(
 
 /** Enables each kind at random, with a random frequency. An enabled kind strikes at least once. */
 function drawStrikes(
+  seed: number,
   random: Random,
   { from, to }: { readonly from: number; readonly to: number },
   spares: boolean,
-  only: readonly FaultKind[] | undefined,
+  { kinds: only, strikeEveryMs }: PlanOverrides,
 ): readonly PlannedFault[] {
   const strikes: PlannedFault[] = [];
   const share = random.pick([0.1, 0.2, 0.3, 0.5]);
   for (const kind of FAULT_KINDS) {
+    const isIndependent = INDEPENDENT_KINDS.some((each) => each === kind);
     // Drawn even for disabled kinds, so that each kind keeps its draws.
-    const draw = random.fork();
+    const draw = isIndependent ? ownRandom(seed, kind) : random.fork();
     const isOn = draw.chance(share);
     if (!(only?.includes(kind) ?? isOn) || (MEMBERSHIP_KINDS.has(kind) && !spares)) continue;
-    const mean = draw.between(300, 5_000);
+    const mean = strikeEveryMs ?? draw.between(300, 5_000);
     const first = from + (draw.exponential(mean) % (to - from));
     for (let at = first; at < to; at += draw.exponential(mean)) {
       strikes.push({ at, kind, seed: draw.bits() });

@@ -87,6 +87,14 @@ export interface Plan {
   readonly hasUsers?: boolean;
   /** Clients that change members and move the leadership, if there are users. Absent: none. */
   readonly maintainers?: number;
+  /** A client grants rights and revokes them, if there are users. Absent: no. */
+  readonly revokesRights?: boolean;
+  /** Calls of etcd's API reserve so much of a proxy's memory that they must wait for each other. Absent: no. */
+  readonly hasCostlyCalls?: boolean;
+  /** Proxies route only to the members that the nodes report. Absent: to all nodes. */
+  readonly followsMembers?: boolean;
+  /** A flood also has a long transaction and a download of the database. Absent: no. */
+  readonly floodsLongReads?: boolean;
   /** The share of clients that connect to the nodes instead of a proxy. */
   readonly directChance: number;
   /** Include large deletions and large binary values. */
@@ -119,6 +127,8 @@ export interface PlanOverrides {
   readonly nodes?: number;
   /** Inject only these kinds of faults. */
   readonly kinds?: readonly FaultKind[];
+  /** The mean time between two faults of a kind. Default: drawn for each kind. */
+  readonly strikeEveryMs?: number;
   readonly fixed?: Partial<Parameters>;
 }
 

@@ -33,6 +33,8 @@ export class SimulatedProxy extends Process {
   identity: ClusterIdentity | null = null;
   /** The time of the world at which it was last cut off; Infinity: it still is. */
   cutOffUntil = -Infinity;
+  /** It refuses new requests, and will exit soon. */
+  isStopping = false;
   /** One check for each time that the process has run. */
   readonly readChecks: MonotonicReads[] = [];
   /** This is null if the process is down, or no client speaks etcd's API. */
@@ -73,6 +75,13 @@ export class SimulatedProxy extends Process {
   part(node: SimulatedNode): void {
     const at = this.links.findIndex((link) => link.node === node);
     if (at >= 0) this.links.splice(at, 1);
+  }
+
+  requestStop(): void {
+    if (!this.isUp) return;
+    this.say('is asked to stop');
+    this.isStopping = true;
+    this.after(0, () => this.handle({ type: 'stop' }));
   }
 
   accept(): WireMessage | null {
@@ -157,6 +166,8 @@ export class SimulatedProxy extends Process {
         },
         toClient: (connection, replies) => {
           readCheck.recordReplies(connection, replies);
+          if (this.isStopping && replies.some(({ code }) => code === 'stopping'))
+            this.world.count('proxy refuses while it stops');
           if (connection.kind === 'api') this.api?.replies(replies);
           else if (connection.kind === 'stream') this.streams?.reply(connection.id, replies);
         },
@@ -180,13 +191,7 @@ export class SimulatedProxy extends Process {
     const listed = this.links.filter(({ node }) => node.inService).map(({ node }) => node.id);
     const ports: ConstructorParameters<typeof ClusterIdentity>[2] = {
       toRouter: (event) => this.handle(event),
-      reconnect: (id) => {
-        const link = this.links.find(({ node }) => Number(node.id) === id);
-        if (link === undefined || link.stream === null) return;
-        this.world.network.close(link.stream, 0, this.world.now);
-        link.open = false;
-        this.dial(link);
-      },
+      reconnect: (id) => this.reconnect(id),
       reportReplaced: () => {
         this.say('its cluster was replaced');
         this.handle({ type: 'cluster-replaced' });
@@ -199,6 +204,32 @@ export class SimulatedProxy extends Process {
   private createRouter(...[config, ports, rules]: ConstructorParameters<typeof Router>): Router {
     if (this.world.judgesDecisions !== true) return new Router(config, ports, rules);
     return new JudgedRouter(this.name, config, ports, rules);
+  }
+
+  private reconnect(id: number): void {
+    const link = this.links.find(({ node }) => Number(node.id) === id);
+    if (link === undefined || link.stream === null) return;
+    this.world.network.close(link.stream, 0, this.world.now);
+    link.open = false;
+    this.dial(link);
+  }
+
+  /**
+   * As in services/proxy/process/nodes/nodes.ts, the router uses only the members, and a node that joins or leaves gets
+   * a new connection. `list` has the format of NODES.
+   */
+  private followMembers(list: string): void {
+    if (this.world.plan.followsMembers !== true || list === '') return;
+    const members = list.split(',').map((member) => Number.parseInt(member, 10));
+    const before = this.router?.nodes.map(({ id }) => id) ?? [];
+
+    for (const { node, open } of this.links) {
+      if (!open || members.includes(node.id) === before.includes(node.id)) continue;
+      this.world.count(`proxy ${members.includes(node.id) ? 'adds' : 'drops'} a member`);
+      this.identity?.disconnect(node.id, 'the members have changed', this.clock);
+      this.reconnect(node.id);
+    }
+    this.handle({ type: 'nodes', nodes: members });
   }
 
   private routerClient(id: number): RouterClient {
@@ -238,6 +269,7 @@ export class SimulatedProxy extends Process {
   protected die(): void {
     this.router = null;
     this.identity = null;
+    this.isStopping = false;
     this.cutOffUntil = Math.min(this.cutOffUntil, this.world.now);
     this.api = null;
     this.streams = null;
@@ -364,7 +396,8 @@ export class SimulatedProxy extends Process {
         // Without epochs, the nodes never get the origin for which a proxy waits.
         const { hasEpochs = false } = this.world.plan;
         const state = hasEpochs ? message.state : { ...message.state, origin: 1 };
-        this.identity?.receiveState(node, state, this.clock);
+        const hasNewMembers = this.identity?.receiveState(node, state, this.clock);
+        if (hasNewMembers === true) this.followMembers(state.members);
       }
     }
   }

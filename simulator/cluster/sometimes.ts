@@ -9,10 +9,12 @@ export const SEEDS_THAT_SHOW_ALL = 600;
 /** This many light seeds contain all events that are not `RARE`. */
 export const SEEDS_THAT_SHOW_MOST = 300;
 
-/** 300 seeds have each of these about five times, and so may miss one by chance. */
+/** 300 seeds have each of these fewer than 15 times, and so may miss one by chance. */
 export const RARE: readonly string[] = [
   'confirmed write not done again',
+  'crash in a repair of the log',
   'election with a snapshot on its way',
+  'snapshot gone during its transfer',
   'watch: revision ended without further changes',
 ];
 
@@ -23,8 +25,10 @@ export const SOMETIMES: readonly string[] = [
   'call ok',
   'call not-done',
   'call unknown',
+  'snapshot abandoned',
   'snapshot in several pieces',
   'snapshot installed',
+  'snapshot rejected',
   'snapshot saved',
   'client renewed its session after it slept',
   'damaged node refuses to start',
@@ -35,7 +39,9 @@ export const SOMETIMES: readonly string[] = [
   'etcd call refused: login-expired',
   'etcd call refused: not-authenticated',
   'etcd call refused: permission-denied',
+  'etcd call refused after a revocation',
   'etcd call unknown',
+  'etcd call waits for memory',
   'etcd call: the client is slow',
   'etcd election: value observed',
   'etcd election: won',
@@ -60,6 +66,7 @@ export const SOMETIMES: readonly string[] = [
   'inquiry: LeaseTimeToLive',
   'inquiry: ListLeases',
   'inquiry: Range',
+  'keys dropped for a snapshot',
   'large binary value written',
   'lease expired',
   'lease keep-alive ok',
@@ -81,6 +88,9 @@ export const SOMETIMES: readonly string[] = [
   'node stops: failed',
   'older disk put back',
   'peer-lost hint',
+  'proxy adds a member',
+  'proxy drops a member',
+  'proxy refuses while it stops',
   'proxy read: parallel',
   'proxy read: read index',
   'read index asked again',
@@ -91,6 +101,7 @@ export const SOMETIMES: readonly string[] = [
   'taken back: silent',
   'taken back: unanswered',
   'taken back: unhealthy',
+  'transaction read in parts',
   'watch: client too slow',
   'watch: compacted',
   'watch: large deletion',
@@ -103,6 +114,8 @@ export const SOMETIMES: readonly string[] = [
   'write repeated under its number',
   'writes in the log twice',
   'writes through a follower',
+  'writes wait for the rate',
+  'writes wait for the window',
 ];
 
 /** The minimum share of successful calls, and of checked ones. Below it, the run tested too little. */

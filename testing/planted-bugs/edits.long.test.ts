@@ -4,11 +4,20 @@ import { NODE_EDITS } from './edits/node.js';
 import { PROXY_EDITS } from './edits/proxy.js';
 import { PROMISE_EDITS } from './edits/promises.js';
 import { DECISION_EDITS } from './edits/decisions.js';
+import { RARE_PATH_EDITS } from './edits/rare-paths.js';
 import { REST_EDITS } from './edits/rest.js';
 import { plant, type Edit } from './edits/edit.js';
 import { violationOf } from './edits/worlds.js';
 
-const EDITS = [STORAGE_EDITS, NODE_EDITS, PROXY_EDITS, REST_EDITS, PROMISE_EDITS, DECISION_EDITS];
+const EDITS = [
+  STORAGE_EDITS,
+  NODE_EDITS,
+  PROXY_EDITS,
+  REST_EDITS,
+  PROMISE_EDITS,
+  DECISION_EDITS,
+  RARE_PATH_EDITS,
+];
 
 /** Each bug shows in one of five seeds or more. So a change that gives the seeds other runs stays below this limit. */
 const SEEDS_MAX = 60;

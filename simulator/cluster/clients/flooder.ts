@@ -3,6 +3,7 @@
  * a range whose parts it does not take, and more requests at once than one event handles.
  */
 import { emptyRequest, Outcome, RequestKind, type Request } from '#core/envelope/frames.js';
+import { CompareResult, CompareTarget } from '#proto/generated/messages.js';
 import { encodeRequest } from '#services/client/session/encoded-request.js';
 import type { Stream } from '../network.js';
 import { scaledToFlood } from '../plan.js';
@@ -20,9 +21,17 @@ const FAR_REVISION = 1e12;
 const TIMEOUT_MS = 20_000;
 
 const EVERYTHING = { key: '\0', rangeEnd: '\0' };
+/** A large value counts as many keys. So a node with ten keys must evaluate this compare in parts. */
+const LONG_COMPARE = {
+  ...EVERYTHING,
+  target: CompareTarget.VALUE,
+  result: CompareResult.NOT_EQUAL,
+  value: 'v'.repeat(256 * 1024),
+};
 
 export class Flooder extends Process {
   private nextId = 1;
+  private readonly longTxnIds = new Set<number>();
 
   /** Floods the target on a new connection. Earlier connections stay open. */
   flood(target: Process): void {
@@ -38,6 +47,7 @@ export class Flooder extends Process {
 
   protected boot(): void {
     this.nextId = 1;
+    this.longTxnIds.clear();
   }
 
   protected die(): void {
@@ -66,6 +76,7 @@ export class Flooder extends Process {
       const message: WireMessage = { type: 'requests', requests: this.requestsOnWire(requests) };
       this.world.network.send(stream.id, 0, message, this.world.now);
     };
+    if (this.world.plan.floodsLongReads === true) send(this.longReads());
     send(this.requests(scaled(SESSIONS), { kind: RequestKind.openSession }));
     for (let sent = 0; sent < FAR_MESSAGES; sent += 1)
       send(this.requests(scaled(FAR_READS_PER_MESSAGE), { ...farRead, minRevision: FAR_REVISION }));
@@ -74,6 +85,14 @@ export class Flooder extends Process {
       ...this.requests(1, { ...staleRead, credit: 1 }),
       ...this.requests(scaled(READS), read),
     ]);
+  }
+
+  private longReads(): Request[] {
+    this.longTxnIds.add(this.nextId);
+    return [
+      ...this.requests(1, encodeRequest('Txn', { compare: [LONG_COMPARE] }, true)),
+      ...this.requests(1, encodeRequest('Snapshot', {})),
+    ];
   }
 
   private requests(count: number, asked: Partial<Request> & Pick<Request, 'kind'>): Request[] {
@@ -87,7 +106,8 @@ export class Flooder extends Process {
   private received(messages: readonly WireMessage[]): void {
     for (const message of messages) {
       if (message.type !== 'replies') continue;
-      for (const { outcome, code } of message.replies) {
+      for (const { id, outcome, code, more } of message.replies) {
+        if (more && this.longTxnIds.has(id)) this.world.count('transaction read in parts');
         if (outcome !== Outcome.ok) this.world.count(`flood answered: ${code}`);
       }
     }

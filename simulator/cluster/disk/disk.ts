@@ -18,6 +18,8 @@ import { DiskVolume, type VolumeState } from './volume.js';
 export interface DiskPort {
   /** Delivers the completion after `delayMs`. Called from within `submit`. */
   complete(completion: DiskCompletion, delayMs: number): void;
+  /** Observes a request that will complete after `delayMs`. */
+  accepted?(request: DiskRequest, result: DiskResult, delayMs: number): void;
   /** The current time in ms. Delays are relative to it. */
   now(): number;
 }
@@ -113,6 +115,7 @@ export class SimulatedDisk implements Disk {
     const result = lane.failure ?? this.#attempt(request, startAt, doneAt);
     if (!result.ok) lane.failure = result;
     this.#port.complete({ id: request.id, result }, doneAt - now);
+    this.#port.accepted?.(request, result, doneAt - now);
   }
 
   readNow(path: string, offset: number, length: number): Uint8Array {

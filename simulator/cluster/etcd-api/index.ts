@@ -14,6 +14,7 @@ import { Contender } from './contender.js';
 import { Inquirer } from './inquirer.js';
 import { Intruder } from './intruder.js';
 import { Maintainer } from './maintainer.js';
+import { Revoker } from './revoker.js';
 import { StreamWatcher } from './stream-watcher.js';
 
 export { Candidates } from './candidates.js';
@@ -65,6 +66,9 @@ export function makeApiClients(
     const hasNodeWithoutUsers = (): boolean =>
       world.allNodes.some(({ replica }) => replica?.store.auth.enabled === false);
     clients.push(new Intruder(setup('intruder'), administrator, hasNodeWithoutUsers));
+    // A change of users is never divided, and its work grows with their number. Guests would not fit into small slices.
+    if (plan.revokesRights === true && plan.sliceUnits >= 100)
+      clients.push(new Revoker(setup('revoker'), administrator));
   }
   const maintainers = plan.hasUsers === true ? (plan.maintainers ?? 0) : 0;
   for (let at = 1; at <= maintainers; at++) {

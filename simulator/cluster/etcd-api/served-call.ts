@@ -4,6 +4,7 @@
  */
 import { METHODS, type Method, type MethodName } from '#core/api/methods.js';
 import { NO_BYTES, type Caller, type Reply } from '#core/envelope/frames.js';
+import type { Reservation } from '#core/memory/client-memory.js';
 import type {
   CallEvent,
   CallMachine,
@@ -25,6 +26,7 @@ interface Server {
   /** The newest revision that the proxy knows. */
   readonly revision: number;
   createMachine(method: MethodName, ports: CallPorts, caller: Caller): CallMachine;
+  reserve(method: MethodName, caller: Caller, granted: () => void): Reservation | null;
 }
 
 /** With this many responses that the client has not read, a stream is full. */
@@ -32,6 +34,8 @@ const UNREAD_MAX = 3;
 
 export class ServedCall implements CallPorts {
   private readonly machine: CallMachine;
+  /** It has 0 bytes while the call waits for memory. Null: the call needs none. */
+  private readonly memory: Reservation | null;
   /** Events from the client wait here while the machine takes no requests. */
   private readonly waiting: CallEvent[] = [];
   /**
@@ -53,6 +57,7 @@ export class ServedCall implements CallPorts {
     private readonly caller: Caller,
   ) {
     this.machine = server.createMachine(method, this, caller);
+    this.memory = server.reserve(method, caller, () => this.passRequests());
   }
 
   receive(message: WireMessage): void {
@@ -78,6 +83,7 @@ export class ServedCall implements CallPorts {
   /** The stream to the client has ended. */
   lose(): void {
     this.waiting.length = 0;
+    this.memory?.release();
     if (!this.isOver) this.handle({ type: 'cancelled' });
   }
 
@@ -90,6 +96,7 @@ export class ServedCall implements CallPorts {
 
   end(failure: Failure | null): void {
     this.isOver = true;
+    this.memory?.release();
     for (const id of this.watches.keys()) this.cancel(id);
     for (const cancel of this.requests.values()) cancel();
     this.toClient({ type: 'call-end', failure });
@@ -154,6 +161,7 @@ export class ServedCall implements CallPorts {
   }
 
   private passRequests(): void {
+    if (this.memory?.bytes === 0) return;
     while (!this.isOver && this.machine.acceptsRequests) {
       const event = this.waiting.shift();
       if (event === undefined) return;

@@ -21,10 +21,13 @@ import { Upstream, type UpstreamHost } from './upstream.js';
 import { ServedCall } from './served-call.js';
 import { KnownRevisions } from '#services/proxy/api/known-revisions.js';
 import { LoginCall, LoginThrottle } from '#services/proxy/over-etcd/logins.js';
-import { ClientMemory } from '#core/memory/client-memory.js';
+import { ClientMemory, type Reservation } from '#core/memory/client-memory.js';
 
 /** Small, so that slow clients use up their share. */
 const EVENT_MEMORY_BYTES = 640_000;
+/** Only one costly call fits at a time. */
+const COSTLY_CALL_BYTES = 0.6 * EVENT_MEMORY_BYTES;
+const COSTLY_METHODS: readonly MethodName[] = ['Range', 'Put', 'DeleteRange', 'Txn'];
 
 export interface ServerHost extends Omit<UpstreamHost, 'soon'> {
   readonly name: string;
@@ -100,6 +103,18 @@ export class ApiServer {
       const caller = { address: `10.0.0.${ends[0]}`, token: token === '' ? undefined : token };
       this.calls.set(id, new ServedCall(this, id, method, caller));
     }
+  }
+
+  /**
+   * Waits for the memory of a request, as runtime/rpc/limits/call-memory.ts does. Returns null if the call needs none.
+   * Otherwise the call may begin at `granted`.
+   */
+  reserve(method: MethodName, { address = '' }: Caller, granted: () => void): Reservation | null {
+    if (this.world.plan.hasCostlyCalls !== true || !COSTLY_METHODS.includes(method)) return null;
+    const reservation = this.eventMemory.open({ address }, 'requests');
+    reservation.wait(COSTLY_CALL_BYTES, () => void this.tasks.push(granted));
+    if (reservation.bytes === 0) this.world.count('etcd call waits for memory');
+    return reservation;
   }
 
   /** Logins take turns as in front of etcd. All other methods without a machine are passed on. */

@@ -20,6 +20,8 @@ export type FaultEvent =
   | { readonly type: 'break'; readonly stream: number }
   | { readonly type: 'unclog'; readonly links: readonly Link[] }
   | { readonly type: 'disk-well'; readonly process: number }
+  /** A fault that waits for its moment looks again, unless the faults are over. */
+  | { readonly type: 'poll'; readonly run: () => void }
   /** Replaces a node's directory with an older copy. */
   | {
       readonly type: 'older-disk';
@@ -46,6 +48,8 @@ export interface Targets {
   /** Whether the other nodes know its directory. Then they notice if it returns with another one. */
   isKnown(node: SimulatedNode): boolean;
 }
+
+const POLL_MS = 10;
 
 export class FaultContext {
   constructor(
@@ -76,6 +80,13 @@ export class FaultContext {
     if (process.state === 'down') return;
     process.crash('crashes');
     this.add(random.exponential(downMs), { type: 'restart', process: process.number });
+  }
+
+  /** Calls `strike` once, when a running node meets the condition. The end of the faults ends the wait. */
+  whenNode(isReady: (node: SimulatedNode) => boolean, strike: (node: SimulatedNode) => void): void {
+    const ready = this.targets.nodes.find((node) => node.isUp && isReady(node));
+    if (ready !== undefined) strike(ready);
+    else this.add(POLL_MS, { type: 'poll', run: () => this.whenNode(isReady, strike) });
   }
 
   readonly say = (what: string): void => {

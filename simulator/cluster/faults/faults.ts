@@ -8,6 +8,7 @@ import type { FaultKind, PlannedFault } from './kinds.js';
 import { LeaderFaults } from './leader-faults.js';
 import { NetworkFaults } from './network-faults.js';
 import { processStrikes } from './process-faults.js';
+import { snapshotStrikes } from './snapshot-faults.js';
 import { FaultContext, type FaultEvent, type Targets } from './fault-context.js';
 
 export class Faults {
@@ -33,6 +34,7 @@ export class Faults {
       ...this.leaders.strikes,
       ...new NetworkFaults(this.context).strikes,
       ...diskStrikes(this.context),
+      ...snapshotStrikes(this.context),
       'older-disk': (random) => copyDisk(this.context, random),
       'add-member': () => targets.operator.add(),
       'remove-member': (random) => this.removeMember(random),
@@ -58,6 +60,7 @@ export class Faults {
     this.held = new Set(down);
     for (const node of this.targets.nodes) node.disk.mend();
     for (const node of down) node.crash('is kept down');
+    for (const proxy of this.targets.proxies) if (proxy.isStopping) proxy.crash('exits');
     revive(all.filter((process) => !this.held.has(process)));
   }
 
@@ -71,6 +74,9 @@ export class Faults {
     switch (event.type) {
       case 'strike':
         if (!this.isOver) this.strike(event.strike);
+        return;
+      case 'poll':
+        if (!this.isOver) event.run();
         return;
       case 'restart': {
         const process = this.context.process(event.process);

@@ -1,4 +1,15 @@
 /** The kinds of faults. The seed enables each kind, and determines how often it happens. */
+
+/** Each of these kinds has a generator of its own. Add new kinds here, so that all other draws of a seed stay. */
+export const INDEPENDENT_KINDS = [
+  'freeze-in-snapshot',
+  'damage-chunk',
+  'delete-old-snapshot',
+  'crash-in-repair',
+  'stop-proxy',
+  'full-send-buffers',
+] as const;
+
 export const FAULT_KINDS = [
   'crash-node',
   'crash-leader',
@@ -39,6 +50,7 @@ export const FAULT_KINDS = [
   'flood',
   'sleep-client',
   'new-disk',
+  ...INDEPENDENT_KINDS,
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

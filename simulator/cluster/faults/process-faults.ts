@@ -32,8 +32,22 @@ export function processStrikes(context: FaultContext) {
       random.pick(context.everybody()).leap(random.exponential(random.pick([50, 2_000]))),
     'stop-node': (random: Random) =>
       (random.chance(0.5) ? context.leader(random) : random.pick(targets.nodes)).requestStop(),
+    'stop-proxy': (random: Random) => stopProxy(context, random),
+    'full-send-buffers': (random: Random) =>
+      random.pick(targets.nodes).fillSendBuffers(random.exponential(500)),
     flood: (random: Random) =>
       targets.flooder?.flood(random.pick([...targets.nodes, ...targets.proxies])),
     transfer: (random: Random) => context.leader(random).requestTransfer(),
   };
+}
+
+/** The proxy refuses new requests for a while. Then it ends, even if it has not answered all others. */
+function stopProxy(context: FaultContext, random: Random): void {
+  const proxy = random.pick(context.targets.proxies);
+  proxy.requestStop();
+
+  const exit = (): void => {
+    if (proxy.isStopping) context.crash(proxy, random, 100);
+  };
+  context.add(random.exponential(300), { type: 'poll', run: exit });
 }

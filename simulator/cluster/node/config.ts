@@ -65,7 +65,7 @@ export function replicaConfigOf(
     dataDirectory: node.name,
     processId: node.number,
     incarnation: node.incarnationName,
-    nodes: new Map(),
+    nodes: plan.followsMembers === true ? addressesOf(plan, node) : new Map(),
     capacity: capacityOf(plan, node.id),
     ...(plan.memory && { memory: plan.memory }),
     ...timeouts,
@@ -115,6 +115,12 @@ export function replicaConfigOf(
     sliceUnits: plan.sliceUnits,
     rules,
   };
+}
+
+/** NODES has the founders and the node itself. A node reports only the members whose address it knows. */
+function addressesOf({ nodes }: Plan, own: Named): Map<NodeId, string> {
+  const founders = Array.from({ length: nodes }, (_, number) => namedNode(number));
+  return new Map([...founders, own].map(({ id }) => [id, `simulated:${String(id)}`]));
 }
 
 /** How much data a node can hold. The nodes differ, so that only one of them has the limit of the cluster. */

@@ -2,13 +2,14 @@
 import { AdmittedStreams } from '../admitted-streams.js';
 import { productionRules } from '#core/kv/index.js';
 import type { MembershipChange, NodeId } from '#core/raft/index.js';
-import type { Refusal } from '#core/storage/index.js';
 import type { NodeState, Reply } from '#core/envelope/frames.js';
+import type { DiskRequest, DiskResult, Refusal } from '#core/storage/index.js';
 import { SimulatedDisk } from '../disk/disk.js';
 import { describeReport } from '../state-machines.js';
 import type { PeerMessage, RecoveredReplica, Replica, Report } from '../state-machines.js';
 import type { Stream } from '../network.js';
 import { listed, showReply, showRequest } from './descriptions.js';
+import { beginsRepair, eventOf } from './disk-events.js';
 import type { Named } from './config.js';
 import { clientBytesOf, capacityOf, replicaConfigOf, welcomeOf } from './config.js';
 import { NodeStreams } from './streams.js';
@@ -69,6 +70,9 @@ export class SimulatedNode extends Process implements PeersOwner {
   private identity = { clusterId: this.world.clusterId, storeId: '' };
   /** What fails in a crash: only the process, or the power of the host; null: random. */
   private death: 'process' | 'power' | null = null;
+  /** How long after the start of its next repair the node crashes; null: it does not. */
+  private crashInRepairMs: number | null = null;
+  private sendBuffersFullUntil = 0;
 
   constructor(
     world: Environment,
@@ -103,6 +107,7 @@ export class SimulatedNode extends Process implements PeersOwner {
       this.random.fork(),
       {
         now: () => world.now,
+        accepted: (request, result, delayMs) => this.observeDisk(request, result, delayMs),
         complete: (completion, delayMs) => {
           world.schedule(this, delayMs, { type: 'disk', completion });
         },
@@ -148,9 +153,35 @@ export class SimulatedNode extends Process implements PeersOwner {
     this.death = null;
   }
 
+  /** Crashes the node when it next truncates or replaces its log, after about this many disk operations. */
+  crashInNextRepair(operations: number): void {
+    this.crashInRepairMs = operations * this.world.plan.diskMsMean;
+  }
+
+  private observeDisk(request: DiskRequest, result: DiskResult, delayMs: number): void {
+    const event = eventOf(request, result);
+    if (event !== null) this.world.count(event);
+
+    if (this.crashInRepairMs === null || !beginsRepair(request)) return;
+    this.after(delayMs + this.crashInRepairMs, () => {
+      if (this.world.isCalm) return;
+      this.world.count('crash in a repair of the log');
+      this.giveOut();
+    });
+    this.crashInRepairMs = null;
+  }
+
+  /** For this time, the node sees so many unsent bytes on each connection that watches and long ranges must wait. */
+  fillSendBuffers(ms: number): void {
+    this.say('its send buffers are full');
+    this.sendBuffersFullUntil = this.world.now + ms;
+  }
+
   /** The bytes in the send buffer of each connection. */
   unreadBytes(): number {
-    return 0;
+    const { isCalm, now, plan } = this.world;
+    // This is twice the limit of a connection.
+    return !isCalm && now < this.sendBuffersFullUntil ? clientBytesOf(plan) / 16 : 0;
   }
 
   /** Makes the node campaign, as if its election timer had expired. Returns false if the node does not run. */

@@ -7,7 +7,7 @@ import { ServedState } from '../invariants/served-state.js';
 import type { Invariants } from '../invariants/index.js';
 import type { KeyDeadlines } from '../invariants/key-deadlines.js';
 import type { Losses } from '../faults/losses.js';
-import type { PeerMessage, Report } from '../state-machines.js';
+import type { PeerMessage, Replica, Report } from '../state-machines.js';
 import type { NodeWatch, SimulatedNode } from './node.js';
 import { NodePromises } from './promises.js';
 import type { ReferenceStore } from '../oracle/index.js';
@@ -83,6 +83,7 @@ export class NodeObserver implements NodeWatch {
     this.world.invariants.stepped(view);
     this.servedState.stepped(view, node.clock);
     this.promises.get(node)?.stepped(node.clock, node.unreadBytes());
+    this.countShortages(view.replica);
     const { revision } = view.replica.store;
     if (revision > this.newestRevision) this.newestRevision = revision;
   }
@@ -133,6 +134,7 @@ export class NodeObserver implements NodeWatch {
         return;
       case 'decision':
         if (report.phrase.code === 'log-truncated') this.cut();
+        if (report.phrase.code === 'snapshot-damaged') this.world.count('snapshot rejected');
         return;
       case 'disk-full':
       case 'failed':
@@ -165,6 +167,13 @@ export class NodeObserver implements NodeWatch {
       this.world.count('election with a snapshot on its way');
     }
     if (this.world.writesInFlight()) this.world.count('leader change with writes in flight');
+  }
+
+  private countShortages({ store, throttle, caughtUp }: Replica): void {
+    if (store.areKeysDropped) this.world.count('keys dropped for a snapshot');
+    if (throttle.size === 0 || !caughtUp) return;
+    const isLimited = Math.min(throttle.rates.snapshot, throttle.rates.follower) < Infinity;
+    this.world.count(`writes wait for the ${isLimited ? 'rate' : 'window'}`);
   }
 
   private cut(): void {

@@ -29,6 +29,8 @@ export class NodePeers {
   private readonly greetings = new Map<number, Greeting>();
   /** The peer of each incoming stream, by the id of the stream. */
   private readonly incoming = new Map<number, NodeId>();
+  /** Chooses the damaged byte of the next snapshot chunk; null: the chunk stays intact. */
+  private chunkDamage: Random | null = null;
 
   constructor(
     private readonly world: Environment,
@@ -175,8 +177,24 @@ export class NodePeers {
     const { wire } = this.world;
     const sender = this.owner.replica?.storage;
     const inMemory = wire === null || sender === undefined;
-    this.links.send(number, message, inMemory ? message : wire.encodePeer(message, sender));
+    const sent = this.withDamage(message);
+    this.links.send(number, sent, inMemory ? sent : wire.encodePeer(sent, sender));
     return true;
+  }
+
+  /** Flips one bit in the next snapshot chunk that the node sends. */
+  damageNextChunk(random: Random): void {
+    this.chunkDamage = random;
+  }
+
+  private withDamage(intact: PeerMessage): PeerMessage {
+    if (this.chunkDamage === null || this.world.isCalm) return intact;
+    if (intact.type !== 'raft' || intact.message.type !== 'snapshot-chunk') return intact;
+
+    const damagedAt = this.chunkDamage.below(intact.message.data.length);
+    const data = intact.message.data.map((byte, at) => (at === damagedAt ? byte ^ 1 : byte));
+    this.chunkDamage = null;
+    return { ...intact, message: { ...intact.message, data } };
   }
 
   /** A known node id with another directory. The node ignores its messages, and sends it none. */

@@ -318,6 +318,9 @@ export class Network<WireMessage> {
     } else if (answer === null) {
       const back = now + this.delay(to, from);
       this.eventQueue.add(back, { type: 'dial-failed', stream: stream.id, refused: true });
+    } else if (stream.over[1]) {
+      // The process has died and restarted during the dial. It would never learn of the end of this stream.
+      this.eventQueue.add(now, { type: 'dial-failed', stream: stream.id, refused: false });
     } else {
       stream.answer = answer;
       stream.phase = 'accepted';

@@ -66,7 +66,7 @@ const SLOW_SNAPSHOTS: PlanOverrides['fixed'] = {
   strayChance: 0,
   diskMsMean: 0.5,
   chunkMs: 0,
-  faultsMs: 3_000,
+  faultsMs: 4_000,
   clients: 2,
   callersPerClient: 2,
   thinkMs: 60,

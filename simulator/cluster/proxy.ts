@@ -1,7 +1,7 @@
 /** A proxy process: runs the production router with its links to the nodes and the streams of its clients. */
 import { WINDOW_BYTES } from '#core/api/sizes.js';
 import type { RouterClient, RouterView } from '#services/proxy/types.js';
-import { check, checkEqual, checkSameMembers, sumOf } from '#core/invariants/checks.js';
+import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 import { AdmittedStreams } from './admitted-streams.js';
 import type { Welcome } from '#core/envelope/frames.js';
 import { ApiServer } from './etcd-api/server.js';
@@ -86,11 +86,6 @@ export class SimulatedProxy extends Process {
 
   accept(): WireMessage | null {
     return { type: 'welcome', welcome: this.welcome() };
-  }
-
-  /** The number of client calls that the router holds, including watches. */
-  get openCalls(): number {
-    return sumOf(this.router?.openCalls.values() ?? [], (count) => count);
   }
 
   override checkInvariants(): void {

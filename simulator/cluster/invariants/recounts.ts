@@ -7,7 +7,7 @@ import type { Process } from '../process.js';
 import { PropertyBroken } from './broken.js';
 
 /** A prime, so that the recounts do not keep step with a regular series of events. */
-const EVENTS_PER_RECOUNT = 7;
+const EVENTS_PER_RECOUNT = 31;
 
 export class Recounts {
   private events = 0;

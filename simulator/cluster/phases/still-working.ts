@@ -26,7 +26,7 @@ const ROOM_BYTES = 12_000;
 const LEASE = 2 ** 50;
 /** To reach a limit of the leader, a client makes at most this many writes at once. */
 const WRITES_MAX = 20;
-const ROUNDS_PER_SNAPSHOT = 10;
+const LONG_KEY = 'k'.repeat(32 * 1024);
 /** The leader compacts when the history is this much longer than its limit (docs/decisions.md#history). */
 const HISTORY_SLACK = 1.25;
 
@@ -160,8 +160,8 @@ function mustTakeSnapshots(world: World, call: Call, afterIndex: number): void {
   const replicas = world.soundMembers.flatMap(({ replica }) => replica ?? []);
   const hasNewSnapshot = ({ raft }: Replica): boolean => (raft.snapshot?.index ?? 0) > afterIndex;
 
-  for (let round = 0; round <= ROUNDS_PER_SNAPSHOT && !replicas.some(hasNewSnapshot); round++)
-    call(...fillerOfOneRound(world, replicas));
+  const { rounds, requests } = planFiller(world, replicas);
+  for (let round = 0; round < rounds && !replicas.some(hasNewSnapshot); round++) call(...requests);
 
   const goals = forEachMember(world, (replica) => {
     check('each node writes another snapshot', hasNewSnapshot(replica));
@@ -170,18 +170,20 @@ function mustTakeSnapshots(world: World, call: Call, afterIndex: number): void {
 }
 
 /**
- * Deletions of a missing key, which leave the state as it is. They approach the limit for the entries of the log if
- * that is low, and otherwise the limit for its bytes. Both limits grow with the state.
+ * Plans deletions of a missing key, which leave the state as it is. They reach the limit for the entries of the log or
+ * that for its bytes, whichever takes fewer rounds. Both limits grow with the state.
  */
-function fillerOfOneRound({ plan }: World, replicas: readonly Replica[]): EncodedRequest[] {
-  const entries = Math.max(plan.snapshotEntries, ...replicas.map(({ store }) => store.keyCount));
-  const length = Math.ceil(entries / ROUNDS_PER_SNAPSHOT);
-  if (length <= WRITES_MAX)
-    return Array.from({ length }, () => encodeRequest('DeleteRange', { key: 'k' }));
+function planFiller({ plan }: World, replicas: readonly Replica[]) {
+  const keyCounts = replicas.map(({ store }) => store.keyCount);
+  const byEntries = {
+    rounds: Math.max(plan.snapshotEntries, ...keyCounts) / WRITES_MAX,
+    requests: Array.from({ length: WRITES_MAX }, () => encodeRequest('DeleteRange', { key: 'k' })),
+  };
 
-  const bytes = Math.max(
-    plan.snapshotBytes,
-    ...replicas.map(({ raft }) => raft.snapshot?.size ?? 0),
-  );
-  return [encodeRequest('DeleteRange', { key: 'k'.repeat(bytes / ROUNDS_PER_SNAPSHOT) })];
+  const snapshotSizes = replicas.map(({ raft }) => raft.snapshot?.size ?? 0);
+  const byBytes = {
+    rounds: Math.max(plan.snapshotBytes, ...snapshotSizes) / LONG_KEY.length,
+    requests: [encodeRequest('DeleteRange', { key: LONG_KEY })],
+  };
+  return byEntries.rounds <= byBytes.rounds ? byEntries : byBytes;
 }

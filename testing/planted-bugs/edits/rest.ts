@@ -31,8 +31,8 @@ export const REST_EDITS: readonly Edit[] = [
   {
     name: 'a leader compacts only once',
     file: 'services/leader/compaction-schedule.ts',
-    right: 'this.#proposedRevision = target;',
-    wrong: 'this.#proposedRevision = Infinity;',
+    right: 'if (target <= Math.max(this.#proposedRevision, compactedRevision)) return null;',
+    wrong: 'if (target <= compactedRevision || this.#proposedRevision > 0) return null;',
     symptom: 'the history is compacted',
     course: CALM,
   },
@@ -46,9 +46,9 @@ export const REST_EDITS: readonly Edit[] = [
   },
   {
     name: 'the session of a vanished client stays',
-    file: 'services/leader/duties.ts',
-    right: '...this.sessions.poll(expiring, now),',
-    wrong: '...this.sessions.poll(expiring, now).slice(0, 0),',
+    file: 'services/leader/expiry.ts',
+    right: 'lastActivity: view.lastActivity }',
+    wrong: 'lastActivity: view.lastActivity - 1 }',
     symptom: 'only proxies keep a session',
     course: CALM,
   },

@@ -18,8 +18,6 @@ interface Seen {
 
 const SUSPICION = 20;
 const ELSE_EVERY = 16;
-/** The entry must be in the newest segments. */
-const SEGMENTS = 2;
 
 const encoder = new TextEncoder();
 
@@ -55,9 +53,10 @@ function check({ name, replica, durableLog }: NodeView, index: LogIndex): void {
   if (index < raft.firstIndex) return;
   const term = String(raft.entryTerm(index));
   const line = encoder.encode(`{"index":${String(index)},"term":${term},`);
+  // During a truncation, any number of segments may follow the entry.
   if (
     durableLog()
-      .slice(-SEGMENTS)
+      .toReversed()
       .some((bytes) => holds(bytes, line))
   )
     return;

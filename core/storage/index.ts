@@ -28,6 +28,7 @@ export {
   README,
   UNFINISHED,
   RESTORING,
+  segmentPath,
   snapshotPath,
 } from './paths.js';
 export { encodeCommitted, readIdentity } from './metadata-files.js';

@@ -47,7 +47,7 @@ import { checkEqual } from '../invariants/checks.js';
 export interface StorageOptions {
   readonly rules: StorageRules;
   /** A new segment (log file) starts at the first entry that would begin at or after this size, in bytes. */
-  readonly segmentBytes: number;
+  readonly segmentBytes: number | undefined;
   /** Receives the state of snapshots from other nodes. */
   readonly reader: StateReader;
   /** How many bytes of such a snapshot the reader gets in one event. */

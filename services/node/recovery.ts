@@ -48,7 +48,8 @@ export function restoreStorage(
     recovered.state.counter,
     state.sliceOf(unitsPerSlice(config)),
   );
-  const options = { reader, readBytes: config.chunkBytes, ...(rules && { rules }) };
+  const { chunkBytes, segmentBytes } = config;
+  const options = { reader, readBytes: chunkBytes, segmentBytes, ...(rules && { rules }) };
   return { storage: new Storage(disk, recovered, options), incoming: reader };
 }
 

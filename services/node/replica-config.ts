@@ -81,6 +81,8 @@ export interface ReplicaConfig {
   readonly batchBytesMax?: number;
   /** The size of one snapshot chunk that is sent to a follower, in bytes. Default: 256 KiB. */
   readonly chunkBytes?: number;
+  /** The size at which the log begins a new segment, in bytes. By default, `Storage` chooses. */
+  readonly segmentBytes?: number | undefined;
   /** The maximum work on the state in one event, in units (`core/kv/work.ts`). Default: 1,000. */
   readonly sliceUnits?: number;
   /** The number of keys in one part of a long answer. By default, `Store` chooses. */

@@ -36,8 +36,15 @@ const AIMS: readonly PlanOverrides[] = [
   // The cluster is well enough to change its members.
   {
     nodes: 5,
-    kinds: ['add-member', 'remove-member', 'rot', 'wipe'],
-    fixed: { ...FEW_CLIENTS, spares: 3, clients: 1, thinkMs: 100, etcdClients: { inquirers: 1 } },
+    kinds: ['add-member', 'remove-member', 'rot', 'wipe', 'add-in-isolation'],
+    fixed: {
+      ...FEW_CLIENTS,
+      spares: 3,
+      clients: 1,
+      segmentBytes: 1_000,
+      thinkMs: 100,
+      etcdClients: { inquirers: 1 },
+    },
   },
   // Writes arrive after their repetition, or after the end of their session.
   {
@@ -122,6 +129,7 @@ const RECOVERY_AIMS: readonly PlanOverrides[] = [
       ...SLOW_SNAPSHOTS,
       sliceUnits: 1_000,
       snapshotEntries: 100,
+      segmentBytes: 1_000,
       faultsMs: 6_000,
       thinkMs: 100,
       directChance: 0,

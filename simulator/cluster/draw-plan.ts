@@ -136,6 +136,9 @@ function drawWith(seed: number, overrides: PlanOverrides): Plan {
       wallClockErrorMsMax: random.pick([0, 200, 3_000, 36_000_000]),
       stressesParallelReads: random.chance(0.5),
       hasCostlyCalls: random.chance(0.5),
+      segmentBytes: random.chance(0.6) ? random.pick([1_000, 8_000]) : undefined,
+      asksToLead: random.chance(0.5),
+      inquiresInWrites: random.chance(0.5),
     }),
     ...fixed,
   };

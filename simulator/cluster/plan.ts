@@ -93,7 +93,13 @@ export interface Plan {
   readonly hasCostlyCalls?: boolean;
   /** Proxies route only to the members that the nodes report. Absent: to all nodes. */
   readonly followsMembers?: boolean;
-  /** A flood also has a long transaction and a download of the database. Absent: no. */
+  /** The size of a log segment. Absent: as in production, which few runs fill. */
+  readonly segmentBytes?: number | undefined;
+  /** The first node asks for the leadership, as after `npm run leader`. Absent: no. */
+  readonly asksToLead?: boolean;
+  /** Inquirers put their ranges into transactions that go through the log. Absent: no. */
+  readonly inquiresInWrites?: boolean;
+  /** A flood also has large watches, a long transaction and a download of the database. Absent: no. */
   readonly floodsLongReads?: boolean;
   /** The share of clients that connect to the nodes instead of a proxy. */
   readonly directChance: number;

@@ -2,8 +2,9 @@
 import { WINDOW_BYTES } from '#core/api/sizes.js';
 import type { RouterClient, RouterView } from '#services/proxy/types.js';
 import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 import { AdmittedStreams } from './admitted-streams.js';
-import type { Welcome } from '#core/envelope/frames.js';
+import type { Reply, Welcome } from '#core/envelope/frames.js';
 import { ApiServer } from './etcd-api/server.js';
 import { checkRouting, QUEUE_REQUESTS_AT_ONCE } from './invariants/bounded-routing.js';
 import { JudgedRouter } from './invariants/decisions/judged-router.js';
@@ -26,6 +27,8 @@ interface NodeLink {
 
 const REDIAL_MS_MIN = 20;
 const REDIAL_MS_MAX = 250;
+/** Only the watches of a flood use up their share of this. */
+const WATCH_MEMORY_BYTES = 1024 * 1024;
 
 export class SimulatedProxy extends Process {
   router: Router | null = null;
@@ -138,6 +141,7 @@ export class SimulatedProxy extends Process {
   protected boot(): void {
     const { plan } = this.world;
     const rules = this.world.rules.router ?? ROUTER_RULES;
+    const memory = new ClientMemory(plan.floodsLongReads === true ? WATCH_MEMORY_BYTES : Infinity);
     const readCheck = new MonotonicReads();
     this.readChecks.push(readCheck);
     this.router = this.createRouter(
@@ -150,6 +154,7 @@ export class SimulatedProxy extends Process {
         requestTimeoutMs: plan.callTimeoutMs,
       },
       {
+        memory,
         toNode: (node, requests) => {
           const link = this.links.find((one) => Number(one.node.id) === node);
           if (link?.open !== true || link.stream === null) return;
@@ -161,8 +166,7 @@ export class SimulatedProxy extends Process {
         },
         toClient: (connection, replies) => {
           readCheck.recordReplies(connection, replies);
-          if (this.isStopping && replies.some(({ code }) => code === 'stopping'))
-            this.world.count('proxy refuses while it stops');
+          this.countReplies(replies, memory);
           if (connection.kind === 'api') this.api?.replies(replies);
           else if (connection.kind === 'stream') this.streams?.reply(connection.id, replies);
         },
@@ -326,6 +330,15 @@ export class SimulatedProxy extends Process {
     router.handle(event, this.clock);
     if (before !== null) this.countReads(before, router.view());
     checkRouting(this.name, this.router.work, event.type === 'client-requests');
+  }
+
+  private countReplies(replies: readonly Reply[], memory: ClientMemory): void {
+    for (const { code, message, pairsOmitted } of replies) {
+      if (this.isStopping && code === 'stopping') this.world.count('proxy refuses while it stops');
+      if (code === 'overloaded' && message === memory.shortageText)
+        this.world.count('watch: no memory in the proxy');
+      if (pairsOmitted === true) this.world.count('answer omits its pairs');
+    }
   }
 
   private countReads(before: RouterView, after: RouterView): void {

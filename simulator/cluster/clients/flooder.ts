@@ -19,6 +19,9 @@ const READS = 1_500;
 const FAR_KEY_BYTES = 8 * 1024;
 const FAR_REVISION = 1e12;
 const TIMEOUT_MS = 20_000;
+/** Together, these watches exceed a client's share of a proxy's memory. */
+const WATCHES = 3;
+const LARGE_WATCH = { createRequest: { key: 'w'.repeat(96 * 1024) } };
 
 const EVERYTHING = { key: '\0', rangeEnd: '\0' };
 /** A large value counts as many keys. So a node with ten keys must evaluate this compare in parts. */
@@ -92,6 +95,7 @@ export class Flooder extends Process {
     return [
       ...this.requests(1, encodeRequest('Txn', { compare: [LONG_COMPARE] }, true)),
       ...this.requests(1, encodeRequest('Snapshot', {})),
+      ...this.requests(WATCHES, encodeRequest('Watch', LARGE_WATCH)),
     ];
   }
 

@@ -13,6 +13,7 @@ import {
   RangeResponse,
   SortOrder,
   SortTarget,
+  TxnResponse,
 } from '#proto/generated/messages.js';
 import { revisionOf } from '../clients/actions.js';
 import { PropertyBroken } from '../invariants/index.js';
@@ -24,6 +25,17 @@ import { ApiClient, encoded, type ClientSetup, type Script } from './client.js';
 
 const PAUSE_MS = 100;
 const NO_LEASE = 'no such lease';
+
+/**
+ * The deletion never runs, but makes the transaction a write. The answer to its retry omits the pairs, and the proxy
+ * must read them afterwards.
+ */
+function asWrite(requestRange: RangeRequest): Uint8Array {
+  return encoded('Txn', {
+    success: [{ requestRange }],
+    failure: [{ requestDeleteRange: { key: 'never' } }],
+  });
+}
 
 export class Inquirer extends ApiClient {
   constructor(
@@ -52,7 +64,10 @@ export class Inquirer extends ApiClient {
     const payload = this.drawRange();
     const request = decode(RangeRequest, payload);
     const asked = `the range ${JSON.stringify(request)}`;
-    const result = yield* this.call('Range', payload);
+    const isWrite = this.world.plan.inquiresInWrites === true;
+    const result = yield* isWrite
+      ? this.call('Txn', asWrite(request))
+      : this.call('Range', payload);
 
     if (result.outcome !== 'ok') {
       const isKept = (request.revision || before) >= reference.compactedRevision;
@@ -61,7 +76,10 @@ export class Inquirer extends ApiClient {
       return;
     }
 
-    const response = decode(RangeResponse, result.payload);
+    const response = isWrite
+      ? decode(TxnResponse, result.payload).responses[0]?.responseRange
+      : decode(RangeResponse, result.payload);
+    if (response === undefined) this.broken(`${asked} has no response`);
     const revision = revisionOf(response);
     if (revision < before) this.broken(`revision ${revision} is older than ${before}`);
     const answer = describeRange(response.kvs, response.count, response.more);

@@ -37,6 +37,7 @@ export class Faults {
       ...snapshotStrikes(this.context),
       'older-disk': (random) => copyDisk(this.context, random),
       'add-member': () => targets.operator.add(),
+      'add-in-isolation': () => this.leaders.addInIsolation(),
       'remove-member': (random) => this.removeMember(random),
     };
   }

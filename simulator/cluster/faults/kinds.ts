@@ -8,6 +8,8 @@ export const INDEPENDENT_KINDS = [
   'crash-in-repair',
   'stop-proxy',
   'full-send-buffers',
+  'damaged-snapshot',
+  'add-in-isolation',
 ] as const;
 
 export const FAULT_KINDS = [
@@ -60,6 +62,7 @@ export const MEMBERSHIP_KINDS: ReadonlySet<FaultKind> = new Set([
   'rot',
   'wipe',
   'add-member',
+  'add-in-isolation',
   'remove-member',
 ]);
 

@@ -38,6 +38,19 @@ export class LeaderFaults {
     if (process?.incarnation === incarnation) this.context.crash(process, this.hunter, HUNTED_MS);
   }
 
+  /** The operator asks an isolated leader to add a member. The next leader then overwrites that entry. */
+  addInIsolation(): void {
+    const { world, targets, add, say } = this.context;
+    const leader = targets.nodes.find(({ replica }) => replica?.raft.role === 'leader');
+    if (leader === undefined) return;
+
+    const links = around(leader, targets.nodes);
+    say(`${leader.name} is isolated before a change of the members`);
+    for (const [from, to] of links) world.network.cut(from, to);
+    add(1.5 * world.plan.electionTimeoutMsMax, { type: 'heal', links });
+    targets.operator.add();
+  }
+
   /** The disk neither answers nor fails. The other nodes continue, and may elect a new leader. */
   private hangDisk({ name, number, disk }: SimulatedNode, random: Random): void {
     this.context.say(`${name}: its disk hangs`);

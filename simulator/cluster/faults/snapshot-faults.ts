@@ -2,7 +2,7 @@
  * Faults of snapshots and of log repairs. Such work takes only moments, so a fault at a random time would rarely hit
  * it. These faults wait for their moment.
  */
-import { snapshotPath } from '#core/storage/index.js';
+import { snapshotPath, SNAPSHOTS } from '#core/storage/index.js';
 import type { SimulatedNode } from '../node/node.js';
 import type { Random } from '../random.js';
 import { around } from './cuts.js';
@@ -22,6 +22,8 @@ export function snapshotStrikes(context: FaultContext) {
         (node) => oldSnapshotsInTransfer(node).length > 0,
         (leader) => deleteOldSnapshots(context, leader),
       ),
+    'damaged-snapshot': (random: Random) =>
+      leaveDamagedSnapshot(context, random.pick(targets.nodes), random),
     'crash-in-repair': (random: Random) => {
       for (const node of targets.nodes) node.crashInNextRepair(random.between(0, 8));
     },
@@ -60,6 +62,22 @@ function oldSnapshotsInTransfer({ replica }: SimulatedNode): number[] {
   const { raft } = replica;
   const indexes = raft.progress().flatMap(({ sending }) => sending?.snapshot.index ?? []);
   return indexes.filter((index) => index !== raft.snapshot?.index);
+}
+
+/** After a power failure, the newest snapshot is damaged. The node must start from the older one and its log. */
+function leaveDamagedSnapshot(context: FaultContext, node: SimulatedNode, random: Random): void {
+  const raft = node.replica?.raft;
+  if (!raft?.snapshot) return;
+  const index = Math.min(raft.commitIndex, raft.durableIndex);
+  if (index <= raft.snapshot.index) return;
+
+  node.losePower();
+  context.add(random.exponential(100), { type: 'restart', process: node.number });
+  const [path, bytes] = node.disk.files().findLast(([name]) => name.startsWith(SNAPSHOTS)) ?? [];
+  if (bytes === undefined || path !== snapshotPath(raft.snapshot.index)) return;
+
+  context.say(`${node.name} has a damaged snapshot at entry ${index}`);
+  node.disk.plant(snapshotPath(index), bytes.slice(0, random.below(bytes.length)));
 }
 
 /** An operator frees disk space. */

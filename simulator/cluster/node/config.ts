@@ -75,7 +75,7 @@ export function replicaConfigOf(
     ...(plan.hintPauses === undefined ? {} : { hintPauses: plan.hintPauses }),
     seed,
     mustJoin,
-    asksToLead: false,
+    asksToLead: plan.asksToLead === true && node.number === 0,
     leader: {
       snapshot: {
         entriesMax: plan.snapshotEntries,
@@ -111,6 +111,7 @@ export function replicaConfigOf(
     // With small slices, a follower that is a little behind gets lines from the leader's disk.
     ...(plan.sliceUnits < 100 && { cachedLogBytes: 2_000 }),
     chunkBytes: plan.chunkBytes,
+    segmentBytes: plan.segmentBytes,
     batchBytesMax: plan.batchBytesMax,
     sliceUnits: plan.sliceUnits,
     rules,

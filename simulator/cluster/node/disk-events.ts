@@ -2,6 +2,8 @@
 import {
   CUT,
   PARTIAL,
+  QUARANTINE,
+  SNAPSHOTS,
   UNFINISHED,
   type DiskRequest,
   type DiskResult,
@@ -9,6 +11,8 @@ import {
 
 /** Returns the event of `sometimes.ts` that the request shows, or null. */
 export function eventOf(request: DiskRequest, result: DiskResult): string | null {
+  if (request.op === 'rename' && request.to.startsWith(QUARANTINE))
+    return request.from.startsWith(SNAPSHOTS) ? 'snapshot in quarantine' : null;
   if (request.lane !== 'snapshot' || !result.ok) return null;
   if (request.op === 'remove' && request.path.endsWith(UNFINISHED)) return 'snapshot abandoned';
   return request.op === 'read' && result.data === null ? 'snapshot gone during its transfer' : null;

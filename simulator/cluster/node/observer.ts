@@ -1,12 +1,15 @@
 /** Observes the nodes: checks all properties after each event, and counts the events that must happen sometimes. */
 import type { Reply } from '#core/envelope/frames.js';
-import type { NodeId } from '#core/raft/index.js';
+import type { Phrase } from '#core/events/phrase.js';
+import { allMembers, type NodeId } from '#core/raft/index.js';
+import { segmentPath } from '#core/storage/index.js';
 import type { ReplicaEvent } from '#services/node/ports.js';
 import { PropertyBroken } from '../invariants/broken.js';
 import { ServedState } from '../invariants/served-state.js';
 import type { Invariants } from '../invariants/index.js';
 import type { KeyDeadlines } from '../invariants/key-deadlines.js';
 import type { Losses } from '../faults/losses.js';
+import { isSegment } from '../faults/rot.js';
 import type { PeerMessage, Replica, Report } from '../state-machines.js';
 import type { NodeWatch, SimulatedNode } from './node.js';
 import { NodePromises } from './promises.js';
@@ -43,6 +46,8 @@ export class NodeObserver implements NodeWatch {
   private readonly questions = new Map<number, number>();
   private readonly servedState = new ServedState();
   private readonly promises = new Map<SimulatedNode, NodePromises>();
+  /** The learners that a node knew before its current event. */
+  private learnersBefore: readonly NodeId[] = [];
   /** The newest revision that any node has applied. */
   newestRevision = 0;
 
@@ -66,6 +71,7 @@ export class NodeObserver implements NodeWatch {
   }
 
   handling(node: SimulatedNode, event: ReplicaEvent): void {
+    this.learnersBefore = node.replica?.raft.membership.learners ?? [];
     this.promises.get(node)?.handling(event, node.clock);
   }
 
@@ -104,6 +110,7 @@ export class NodeObserver implements NodeWatch {
   }
 
   sent(node: SimulatedNode, to: NodeId, message: PeerMessage): void {
+    if (message.type === 'leadership-request') this.world.count('node asks to lead');
     if (message.type !== 'raft') return;
     const { message: inner } = message;
     if (inner.type === 'snapshot-chunk') {
@@ -133,7 +140,7 @@ export class NodeObserver implements NodeWatch {
           this.world.count('log let go for its bytes');
         return;
       case 'decision':
-        if (report.phrase.code === 'log-truncated') this.cut();
+        if (report.phrase.code === 'log-truncated') this.cut(node, report.phrase);
         if (report.phrase.code === 'snapshot-damaged') this.world.count('snapshot rejected');
         return;
       case 'disk-full':
@@ -176,9 +183,19 @@ export class NodeObserver implements NodeWatch {
     this.world.count(`writes wait for the ${isLimited ? 'rate' : 'window'}`);
   }
 
-  private cut(): void {
+  /** Raft has removed the entries, but the disk still has them. */
+  private cut({ replica, disk }: SimulatedNode, { parameters }: Phrase): void {
     this.world.count('log cut');
     if (this.world.faults.healed > 0) this.world.count('log cut after a partition');
+
+    const from = Number(parameters.find(({ name }) => name === 'index')?.value);
+    if (disk.files().some(([path]) => isSegment(path) && path > segmentPath(from)))
+      this.world.count('log cut across segments');
+
+    if (replica === null) return;
+    const members = allMembers(replica.raft.membership);
+    if (this.learnersBefore.some((id) => !members.includes(id)))
+      this.world.count('membership: add undone');
   }
 }
 

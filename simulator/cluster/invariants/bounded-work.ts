@@ -11,7 +11,14 @@ import type { NodeView, Property } from './view.js';
 
 export type WorkPlan = Pick<
   Plan,
-  'nodes' | 'spares' | 'sliceUnits' | 'chunkBytes' | 'batchBytesMax' | 'largeValueBytes'
+  | 'nodes'
+  | 'spares'
+  | 'sliceUnits'
+  | 'chunkBytes'
+  | 'batchBytesMax'
+  | 'largeValueBytes'
+  | 'strikes'
+  | 'floodsLongReads'
 >;
 
 type Work = Replica['work'];
@@ -19,6 +26,7 @@ type Work = Replica['work'];
 const PRODUCTION: WorkPlan = {
   nodes: 7,
   spares: 3,
+  strikes: [],
   sliceUnits: 1_000,
   largeValueBytes: 0,
   chunkBytes: 256 * 1024,
@@ -27,6 +35,8 @@ const PRODUCTION: WorkPlan = {
 
 /** The work for one key with its value, which is never divided: 4 KiB, except for the large values of some worlds. */
 const LARGEST_PAIR_UNITS = 17;
+/** A request is never divided either. Only the long compare of a flood is much larger than a pair. */
+const LONG_COMPARE_UNITS = unitsOf(256 * 1024);
 /** The limit for requests, and also for answers: this many slices, and an answer that reads KEYS_OF_ANSWER keys. */
 const CLIENT_SLICES = 8;
 const KEYS_OF_ANSWER = 1_000;
@@ -68,9 +78,11 @@ export class BoundedWork implements Property {
     const batch = 2 * Math.ceil(batchBytesMax / SHORTEST_ENTRY) + pair;
     const written = Math.max(BATCHES_MAX * batch, 2 * REQUESTS_MAX);
     const lines = Math.min(LINES_MAX, sliceUnits);
+    const isFlooded = all.strikes.some(({ kind }) => kind === 'flood');
+    const request = isFlooded && all.floodsLongReads === true ? LONG_COMPARE_UNITS : 0;
     this.max = {
       restored: sliceUnits + SORTED_AT_ONCE,
-      received: clients + 2 * Math.ceil(chunkBytes / SHORTEST_LINE),
+      received: clients + request + 2 * Math.ceil(chunkBytes / SHORTEST_LINE),
       replicated: written + (all.nodes + all.spares - 1) * BATCHES_MAX * batch,
       // One slice of entries, whose last entry may start another slice, and one slice for compaction.
       applied: 3 * sliceUnits + pair,

@@ -51,10 +51,11 @@ export function mustStillWork(world: World): void {
   ]);
 
   if (hasRoomForKeys(world)) {
+    const termsLed = world.invariants.elections.terms;
     writeExpiringKeys(world, call);
     mustNotifyWatches(world, call);
     mustCompact(world, call);
-    mustExpire(world);
+    mustExpire(world, termsLed);
   }
 
   mustTakeSnapshots(world, call, indexAtStart);
@@ -115,13 +116,17 @@ function writeExpiringKeys({ plan }: World, call: Call): void {
     call(encodeRequest('Modify', { key: `${KEY}/ttl`, value: 'x', ttlMs: 200 }));
 }
 
-function mustExpire(world: World): void {
+/** `termsLed`: the number of leaders until the key was written. The wall clock of a later one may be hours behind. */
+function mustExpire(world: World, termsLed: number): void {
   const goals = forEachMember(world, ({ store }) => {
     checkEqual('a lease expires', store.leaseCount, 0);
   });
   const key = {
     name: 'the cluster',
-    check: () => checkEqual('a key expires', world.reference.pairsBelow(KEY, 0).length, 0),
+    check() {
+      if (world.invariants.elections.terms > termsLed) return;
+      checkEqual('a key expires', world.reference.pairsBelow(KEY, 0).length, 0);
+    },
   };
   mustReach(world, PROPERTY, DONE_WITHIN_MS, [...goals, key]);
 }

@@ -39,6 +39,7 @@ export class DutyDecisions {
   private readonly usedAt = new Map<number | string, number>();
   private electedAt = Infinity;
   private applied = { index: 0, at: -Infinity };
+  private previousMarkerIndex = 0;
   /** The newest proposals of this leader. A handover refuses proposals, so they may be repeated after it. */
   private markerIndex = 0;
   private compactedRevision = 0;
@@ -170,8 +171,9 @@ export class DutyDecisions {
     this.justify('a snapshot follows many commands, or a pause after some', isDue);
 
     this.justify('a leader proposes one snapshot at a time', this.markerIndex <= begunIndex);
-    // A new leader may take the marker of an earlier term for its own.
-    if (caughtUp) this.markerIndex = index;
+    // A new leader may take the marker of an earlier term for its own. It then stays one marker ahead for a while.
+    if (caughtUp && this.previousMarkerIndex <= begunIndex) this.markerIndex = index;
+    this.previousMarkerIndex = index;
   }
 
   private justify(rule: string, holds: boolean): void {

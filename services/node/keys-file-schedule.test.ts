@@ -105,6 +105,7 @@ test('it leaves room for a snapshot and a log, however far it is written', () =>
 test('the writing rests for a moment after the leader is lost, however long there is none', () => {
   const schedule = afterWrite(1);
   schedule.trackLeader(1, 0);
+  schedule.trackLeader(1, 500);
   expect(schedule.pausedUntil).toBe(-Infinity);
   schedule.trackLeader(null, 1_000);
   schedule.trackLeader(null, 9_000);

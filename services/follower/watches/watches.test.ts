@@ -317,6 +317,23 @@ describe('watches', () => {
   });
 });
 
+test('a watch catches up although a compaction ends an older one beside it', () => {
+  const driver = new Driver();
+  const { store } = driver;
+  const watches = new Watches(() => 0);
+  for (const value of ['2', '3', '4', '5']) driver.do(put('x', value));
+  const from = (revision: number) => wanting({ from: { revision, sub: 0, key: '' } });
+  watches.add(read(1, from(2)), store, 0);
+  watches.add(read(2, from(5)), store, 0);
+  driver.compact(4);
+  removeCompacted(watches, store, 0);
+
+  const results = [1, 2, 3].flatMap((now) => watches.next(store, now)).map(({ result }) => result);
+
+  expect(results.map(({ oldest }) => oldest)).toEqual([4, 0]);
+  expect(results.flatMap(({ changes }) => changes.map(shown))).toEqual(['+x@5']);
+});
+
 describe('after a compaction at the newest revision, a node that had no watches', () => {
   const HELD_MS = 10_000;
   const from = { revision: 3, sub: 0, key: '' };

@@ -88,6 +88,22 @@ export const PROMISE_EDITS: readonly Edit[] = [
     course: INQUIRIES,
   },
   {
+    name: 'a range calls a kept revision compacted',
+    file: 'core/kv/execution.ts',
+    right: '(isHeld ? oldestHeld : compacted)',
+    wrong: '(isHeld ? oldestHeld : 2 * compacted)',
+    symptom: 'revision-compacted',
+    course: { ...INQUIRIES, fixed: { ...INQUIRIES.fixed, historyRevisions: 10 } },
+  },
+  {
+    name: 'a request for progress is ignored',
+    file: 'services/follower/watches/watches.ts',
+    right: 'watch.owesProgress ||= credit === 0;',
+    wrong: '',
+    symptom: 'owes a watch its progress',
+    course: courseOf({ etcdClients: { watchers: 2 } }),
+  },
+  {
     name: 'a keep-alive gives twice the time',
     file: 'services/leader/duties.ts',
     right: 'renew(lease, ttl * 1_000,',

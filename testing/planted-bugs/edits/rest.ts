@@ -53,6 +53,22 @@ export const REST_EDITS: readonly Edit[] = [
     course: CALM,
   },
   {
+    name: 'a proxy keeps a watch that its client has ended',
+    file: 'services/proxy/requests/dispatcher.ts',
+    right: 'this.#cancel(client, id, now);',
+    wrong: 'continue;',
+    symptom: 'the nodes serve only the living watches',
+    course: { ...CALM, fixed: { ...SMALL, watchers: 2 } },
+  },
+  {
+    name: 'a session never closes',
+    file: 'services/client/session/session.ts',
+    right: "if (this.#state === 'open') this.#state = 'draining';",
+    wrong: '',
+    symptom: 'a session that was closed ends',
+    course: CALM,
+  },
+  {
     name: 'a proxy never trusts a stalled node again',
     file: 'services/proxy/health.ts',
     right: 'else this.hasStalledReads = false;',

@@ -1,4 +1,5 @@
 /** The error with which the library's calls reject. Its outcome tells the program whether a retry is safe. */
+import { reasonOf } from '#core/api/messages.js';
 import type { ErrorCode } from '#core/envelope/frames.js';
 import { escapeControl } from '#core/text/safe-text.js';
 
@@ -10,9 +11,6 @@ export type FailureOutcome = 'not-done' | 'refused' | 'unknown';
 
 /** The codes of the server, and those of the library itself. */
 export type RelevoErrorCode = ErrorCode | 'closed' | 'conflict' | 'not-owner' | 'plaintext';
-
-/** Matches a whole JSON string, or a semicolon outside of one. So put a user's text into a reason with `quoteText`. */
-const STRING_OR_SEMICOLON = /"[^"\\]*(?:\\.[^"\\]*)*"|;/g;
 
 export class RelevoError extends Error {
   override readonly name = 'RelevoError';
@@ -34,10 +32,7 @@ export class RelevoError extends Error {
    * and names stand in double quotes, and a semicolon in them does not end the reason.
    */
   get reason(): string {
-    const separator = [...this.message.matchAll(STRING_OR_SEMICOLON)].find(
-      ([found]) => found === ';',
-    );
-    return this.message.slice(0, separator?.index);
+    return reasonOf(this.message);
   }
 
   /** The rest of the message, which says what to do next. It may be empty. */

@@ -123,6 +123,24 @@ describe('the session', () => {
     });
   });
 
+  test.each([
+    ['no-leader', Outcome.notDone, 'repeat it only under its request id'],
+    ['too-large', Outcome.refused, 'repeat it only under its request id'],
+    ['session-expired', Outcome.refused, 'read the keys before you write again'],
+  ])('after a lost answer, %s does not say that nothing happened', (code, outcome, remedy) => {
+    const bench = new Bench().open();
+    bench.write(1);
+    bench.take();
+    bench.lost();
+    bench.pass(bench.config.retryMsMax);
+    bench.connected();
+    bench.reply(bench.take()[0], { outcome, code, message: 'why; nothing happened: try again' });
+    expect(bench.settled.get(1)).toMatchObject({
+      outcome: 'unknown',
+      message: `why; an earlier attempt may have happened: ${remedy}`,
+    });
+  });
+
   test('if a node has no leader, opening it is retried after a backoff', () => {
     const bench = new Bench();
     bench.write(1);

@@ -7,6 +7,7 @@
  * So an acknowledged write happens exactly once, and any other write at most once. Long answers resume after their last
  * message.
  */
+import { restateAsUnknown } from '#core/api/messages.js';
 import {
   emptyRequest,
   hidesEarlierAttempt,
@@ -422,7 +423,7 @@ export class ClientSession {
     } else if (expired && call.isWrite) {
       this.#onSessionExpired(call, reply);
     } else {
-      this.#fail(call, this.#classifyFailure(call, reply), reply.code, reply.message);
+      this.#failWithReply(call, this.#classifyFailure(call, reply), reply);
     }
   }
 
@@ -451,6 +452,12 @@ export class ClientSession {
     // `abandon` makes the server keep the answer for a retry.
     if (unknown) this.#writeSession.abandon(call);
     else this.#writeSession.release(call, /* succeeded */ false);
+  }
+
+  /** The message of a reply describes only the last attempt, while `outcome` describes all of them. */
+  #failWithReply(call: PendingCall, outcome: FailureOutcome, reply: Reply): void {
+    const becameUnknown = outcome === 'unknown' && reply.outcome !== Outcome.unknown;
+    this.#fail(call, outcome, reply.code, becameUnknown ? restateAsUnknown(reply) : reply.message);
   }
 
   /** Settles a call without an answer: "unknown" for a write that was sent, else "not done". */
@@ -569,7 +576,7 @@ export class ClientSession {
   #onSessionExpired(call: PendingCall, reply: Reply): void {
     const wasNeverApplied = this.#rules.movesOnlyIfNeverDone(call.mayBeApplied);
     if (reply.outcome === Outcome.refused && wasNeverApplied) this.#queue.renumber(call);
-    else this.#fail(call, 'unknown', reply.code, reply.message);
+    else this.#failWithReply(call, 'unknown', reply);
   }
 
   #receiveOpenReply(opening: PendingCall, reply: Reply, now: number): void {

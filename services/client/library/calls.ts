@@ -1,6 +1,6 @@
 /**
  * The I/O around the pure state machine `ClientSession`. `Calls` gives the state machine a clock, a timer and a
- * connection (`Link`), and turns the results into promises.
+ * connection (`Link`), and turns the results into promises. Its own life cycle is a `Phase`.
  */
 import { once, setMaxListeners } from 'node:events';
 // The global `performance` is a getter, which costs time at each call.
@@ -16,6 +16,7 @@ import {
 import { METHODS } from '#core/api/methods.js';
 import { IdMap } from '#core/collections/id-map.js';
 import { sleepUnlessAborted, TIMER_MS_MAX } from '#runtime/timers/timers.js';
+import { ConnectWait } from './connect-wait.js';
 import { RelevoError } from './error.js';
 import { formatRequestId, type Done } from './results.js';
 import { Inbox } from '../session/inbox.js';
@@ -134,41 +135,78 @@ const RELEASE_METHODS: readonly number[] = [
   METHODS.Authenticate.number,
 ];
 
+/**
+ * The life cycle of a client. `close` goes through all phases in this order. `abort` goes from any phase to `closed`.
+ *
+ *   phase          entered by           waits for                            new calls (`#acceptsAllCalls`)
+ *   open           the constructor      `close`                              all
+ *   finishing      #beginFinishing      the functions of locks, and updates  all
+ *   draining       #beginDraining       the calls that have begun            `RELEASE_METHODS`, and early calls
+ *   releasing      #beginReleasing      the release of the locks             `RELEASE_METHODS`
+ *   disconnecting  #beginDisconnecting  the end of the session               none: the session refuses them
+ *   closed         #becomeClosed                                             none
+ */
+type Phase =
+  | { readonly name: 'open' }
+  | { readonly name: 'finishing'; readonly closers: Closers }
+  | Draining
+  | { readonly name: 'releasing'; readonly closers: Closers }
+  | { readonly name: 'disconnecting'; readonly closers: Closers }
+  | { readonly name: 'closed' };
+
+interface Draining {
+  readonly name: 'draining';
+  readonly closers: Closers;
+  /** The calls that must end before the locks are released. */
+  readonly awaited: Set<Waiter>;
+  readonly onDrained: () => void;
+}
+
+/** The callers of `close`. The client aborts when none of them has time left. */
+interface Closers {
+  withTimeLeft: number;
+}
+
+/**
+ * The session may dial and hang up in any phase before `closed`. `#dial` goes from `down` to `dialing`, and
+ * `#becomeConnected` from there to `up`. `#loseConnection` and `#hangUp` go from both to `down`.
+ */
+type Connection =
+  | { readonly name: 'down' }
+  | { readonly name: 'dialing'; readonly link: Link }
+  | { readonly name: 'up'; readonly link: Link; readonly peer: Peer };
+
 export class Calls {
   readonly #endpoints: readonly string[];
   readonly #transport: Transport;
   readonly #timeoutMs: number;
   readonly #session: ClientSession;
+  /** Without a login, requests are anonymous unless their settings name a caller. */
+  login: UserLogin | null = null;
+
+  #phase: Phase = { name: 'open' };
+  #connection: Connection = { name: 'down' };
+  /** These announce that the phase has left `open`, and that it has reached `closed`. */
+  readonly #announcements = { closing: new AbortController(), closed: new AbortController() };
+
+  #lastCallId = 0;
   readonly #waiters = new IdMap<Waiter>();
   readonly #watchListeners = new IdMap<WatchListener>();
+  readonly #connectWaits = new Set<ConnectWait>();
+  /** The pending calls that began before the first login. */
+  readonly #earlyCalls = new Set<Promise<unknown>>();
+
+  /** The calls of this turn of the event loop. The session gets these calls as one event, before any other event. */
+  #newCalls: NewCall[] = [];
   /** These events wait until the session has handled the replies that caused them. */
   #watchEvents: { readonly callId: number; readonly event: WatchEvent }[] = [];
   /** The call of each message that was acknowledged in this turn of the event loop. */
   #acknowledged: number[] = [];
+
   /** How far the wall clock is ahead of the monotonic clock. */
   #clockOffsetMs = Date.now() - performance.now();
-  #lastCallId = 0;
-  /** The calls of this turn of the event loop. The session gets these calls as one event, before any other event. */
-  #newCalls: NewCall[] = [];
-  #link: Link | null = null;
-  #peer: Peer | null = null;
   #timer: NodeJS.Timeout | undefined;
   #timerAt = Infinity;
-  /** Without a login, requests are anonymous unless their settings name a caller. */
-  login: UserLogin | null = null;
-  /** The pending calls that began before the first login. */
-  readonly #earlyCalls = new Set<Promise<unknown>>();
-  readonly #closing = new AbortController();
-  readonly #closed = new AbortController();
-  /** Whether `close` has begun, and only `RELEASE_METHODS` may still be called. */
-  #isReleasing = false;
-  /** The number of calls of `close` whose timeout has not passed. */
-  #closersWithTimeLeft = 0;
-  /** Set when `close` waits for the pending calls. */
-  #onWaiterRemoved: ((waiter: Waiter) => void) | null = null;
-  /** Set while `connect` waits for the first connection. */
-  #onConnected: (() => void) | null = null;
-  #onLost: ((reason: string, rejected: boolean) => void) | null = null;
 
   /** `timeoutMs` is the default for calls. */
   constructor(endpoints: readonly string[], transport: Transport, timeoutMs: number) {
@@ -186,9 +224,9 @@ export class Calls {
     };
     this.#session = new ClientSession(config, {
       dial: (endpoint) => this.#dial(this.#endpoints[endpoint] ?? ''),
-      hangUp: () => this.#disconnect(),
+      hangUp: () => this.#hangUp(),
       send: (requests: Request[]) => {
-        this.#link?.send(requests);
+        if (this.#connection.name !== 'down') this.#connection.link.send(requests);
       },
       message: (callId, number, payload, position) => {
         const waiter = this.#waiters.get(callId);
@@ -199,17 +237,26 @@ export class Calls {
           void this.#deliverMessages(callId, waiter, waiter.inbox);
       },
       settle: (callId, settlement) => this.#settle(callId, settlement),
-      closed: () => this.#handleClosed(),
+      closed: () => this.#becomeClosed(),
     });
+  }
+
+  /** It is aborted when the client begins to close. */
+  get closing(): AbortSignal {
+    return this.#announcements.closing.signal;
   }
 
   /** It is aborted when the connection is closed for good. Timers must end then. */
   get closed(): AbortSignal {
-    return this.#closed.signal;
+    return this.#announcements.closed.signal;
   }
 
   get peer(): Peer | null {
-    return this.#peer;
+    return this.#connection.name === 'up' ? this.#connection.peer : null;
+  }
+
+  #acceptsAllCalls(): boolean {
+    return this.#phase.name === 'open' || this.#phase.name === 'finishing';
   }
 
   /** Sends a request and resolves with `convert(reply)`. Rejects with a RelevoError, or with what `convert` throws. */
@@ -223,7 +270,7 @@ export class Calls {
       return this.#enqueueCall(request, settings, convert);
     }
     if (login.first === null) return this.#callWithToken(login, request, settings, convert);
-    if (this.#isReleasing) return Promise.reject(notSentError('closed', settings.requestId));
+    if (!this.#acceptsAllCalls()) return Promise.reject(notSentError('closed', settings.requestId));
     const call: Promise<Result> = this.#waitForLogin(login.first, settings)
       .then((timeoutMs) =>
         this.#callWithToken(login, request, { ...settings, timeoutMs, isEarly: true }, convert),
@@ -270,7 +317,11 @@ export class Calls {
   ): Promise<Result> {
     const { timeoutMs, minRevision, requestId, signal, onMessage, caller } = settings;
     if (signal?.aborted) return Promise.reject(notSentError('cancelled', requestId));
-    if (this.#isReleasing && !settings.isEarly && !RELEASE_METHODS.includes(request.method)) {
+    if (
+      !this.#acceptsAllCalls() &&
+      !settings.isEarly &&
+      !RELEASE_METHODS.includes(request.method)
+    ) {
       return Promise.reject(notSentError('closed', requestId));
     }
     const callId = (this.#lastCallId += 1);
@@ -323,7 +374,7 @@ export class Calls {
   ): OpenWatch {
     const callId = (this.#lastCallId += 1);
     this.#watchListeners.set(callId, listener);
-    if (this.#isReleasing) {
+    if (!this.#acceptsAllCalls()) {
       this.#queueWatchEvent(callId, { type: 'failure', error: notSentError('closed', null) });
     } else {
       this.#queueCall({
@@ -397,83 +448,83 @@ export class Calls {
     releaseLocks: () => Promise<unknown>,
     work: Promise<unknown> | null,
   ): Promise<void> {
-    if (this.closed.aborted) return;
+    const phase = this.#phase;
+    if (phase.name === 'closed') return;
     const closed = once(this.closed, 'abort');
-    if (!this.closing.aborted) {
-      this.#closing.abort();
-      this.#handle({ type: 'end-watches' });
-      void this.#drain(work)
-        .then(releaseLocks)
-        .then(() => this.#handle({ type: 'close' }));
-    }
-    this.#closersWithTimeLeft += 1;
+    const closers = phase.name === 'open' ? { withTimeLeft: 0 } : phase.closers;
+    if (phase.name === 'open') void this.#closeInOrder(closers, releaseLocks, work);
+
+    closers.withTimeLeft += 1;
     await sleepUnlessAborted(timeoutMs, this.closed);
-    this.#closersWithTimeLeft -= 1;
-    if (this.#closersWithTimeLeft === 0) this.abort();
+    closers.withTimeLeft -= 1;
+    if (closers.withTimeLeft === 0) this.abort();
     await closed;
   }
 
-  /** Waits for `work`, and for the calls that are pending then, except for streams, which may never end. */
-  async #drain(work: Promise<unknown> | null): Promise<void> {
-    if (work !== null) await work;
-    this.#isReleasing = true;
-    if (this.#earlyCalls.size > 0) await Promise.allSettled(this.#earlyCalls);
-    const pending = new Set(this.#waiters.values().filter(({ inbox }) => inbox === null));
-    if (pending.size === 0) return;
-    await new Promise<void>((resolve) => {
-      this.#onWaiterRemoved = (waiter) => {
-        if (pending.delete(waiter) && pending.size === 0) resolve();
-      };
-    });
-  }
-
-  /** It is aborted when the client begins to close. */
-  get closing(): AbortSignal {
-    return this.#closing.signal;
-  }
-
-  /** Fails all pending calls, and closes the connection at once. */
+  /** Fails all pending calls, and closes the connection at once. The session calls `#becomeClosed`. */
   abort(): void {
     this.#handle({ type: 'abort' });
   }
 
-  /** Resolves with the first connection, or rejects with a RelevoError. A call also connects by itself. */
-  connect(signal: AbortSignal | undefined): Promise<void> {
-    const timeoutMs = this.#timeoutMs;
-    const addresses = this.#endpoints.join(', ');
-    return new Promise<void>((resolve, reject) => {
-      let lastReason = 'no answer yet';
-      let rejectionsInARow = 0;
-      const finish = (failure: RelevoError | null): void => {
-        clearTimeout(timer);
-        signal?.removeEventListener('abort', onAbort);
-        this.#onConnected = null;
-        this.#onLost = null;
-        if (failure === null) resolve();
-        else reject(failure);
-      };
-      const onAbort = (): void => {
-        const text = `connecting to ${addresses} was cancelled: ${lastReason}`;
-        finish(new RelevoError('cancelled', 'not-done', text));
-      };
-      const timer = setTimeout(() => {
-        const text = `no connection to ${addresses} within ${timeoutMs} ms: ${lastReason}`;
-        finish(new RelevoError('timeout', 'not-done', text));
-      }, timeoutMs);
-      this.#onConnected = () => finish(null);
-      this.#onLost = (reason, rejected) => {
-        lastReason = reason;
-        rejectionsInARow = rejected ? rejectionsInARow + 1 : 0;
-        if (rejectionsInARow < this.#endpoints.length) return;
-        finish(new RelevoError('wrong-cluster', 'refused', reason));
-      };
-      if (signal?.aborted) {
-        onAbort();
-        return;
-      }
-      signal?.addEventListener('abort', onAbort, { once: true });
-      this.#handle({ type: 'connect' });
-    });
+  /** An abort may come during any wait. The remaining transitions then do nothing, but the locks still end. */
+  async #closeInOrder(
+    closers: Closers,
+    releaseLocks: () => Promise<unknown>,
+    work: Promise<unknown> | null,
+  ): Promise<void> {
+    this.#beginFinishing(closers);
+    if (work !== null) await work;
+
+    await new Promise<void>((onDrained) => this.#beginDraining(onDrained));
+
+    this.#beginReleasing();
+    await releaseLocks();
+
+    this.#beginDisconnecting();
+  }
+
+  #beginFinishing(closers: Closers): void {
+    this.#phase = { name: 'finishing', closers };
+    this.#announcements.closing.abort();
+    this.#handle({ type: 'end-watches' });
+  }
+
+  #beginDraining(onDrained: () => void): void {
+    if (this.#phase.name !== 'finishing') {
+      onDrained();
+      return;
+    }
+    this.#phase = { name: 'draining', closers: this.#phase.closers, awaited: new Set(), onDrained };
+    void this.#chooseAwaitedCalls(this.#phase);
+  }
+
+  /** Early calls may have no waiter yet, so they must end first. Streams are left out, because they may never end. */
+  async #chooseAwaitedCalls({ awaited, onDrained }: Draining): Promise<void> {
+    if (this.#earlyCalls.size > 0) await Promise.allSettled(this.#earlyCalls);
+    for (const waiter of this.#waiters.values()) if (waiter.inbox === null) awaited.add(waiter);
+    if (awaited.size === 0) onDrained();
+  }
+
+  #beginReleasing(): void {
+    if (this.#phase.name !== 'draining') return;
+    this.#phase = { name: 'releasing', closers: this.#phase.closers };
+  }
+
+  /** The session calls `#becomeClosed` when it has ended. */
+  #beginDisconnecting(): void {
+    if (this.#phase.name !== 'releasing') return;
+    this.#phase = { name: 'disconnecting', closers: this.#phase.closers };
+    this.#handle({ type: 'close' });
+  }
+
+  /** The session has settled all its calls, and has hung up. */
+  #becomeClosed(): void {
+    if (this.#phase.name === 'draining') this.#phase.onDrained();
+    this.#phase = { name: 'closed' };
+    this.#announcements.closing.abort();
+    this.#announcements.closed.abort();
+    clearTimeout(this.#timer);
+    this.#transport.close?.();
   }
 
   /** Gives the caller its messages, one after the other. An error that the caller throws ends the call. */
@@ -515,10 +566,13 @@ export class Calls {
   /** Removes the call, so that its caller gets no further message. */
   #removeWaiter(callId: number, waiter: Waiter): void {
     const { inbox, signal, onAbort } = waiter;
-    this.#onWaiterRemoved?.(waiter);
     this.#waiters.delete(callId);
     inbox?.clear();
     if (onAbort !== null) signal?.removeEventListener('abort', onAbort);
+
+    if (this.#phase.name !== 'draining') return;
+    const { awaited, onDrained } = this.#phase;
+    if (awaited.delete(waiter) && awaited.size === 0) onDrained();
   }
 
   #handle(event: SessionEvent): void {
@@ -543,58 +597,64 @@ export class Calls {
   }
 
   readonly #tick = (): void => {
-    if (this.closed.aborted) return;
+    if (this.#phase.name === 'closed') return;
     this.#timerAt = Infinity;
     this.#handle({ type: 'tick' });
   };
 
+  /** Resolves with the first connection, or rejects with a RelevoError. A call also connects by itself. */
+  connect(signal: AbortSignal | undefined): Promise<void> {
+    return new Promise<void>((resolve, reject) => {
+      const wait = new ConnectWait(this.#endpoints, this.#timeoutMs, signal, (failure) => {
+        this.#connectWaits.delete(wait);
+        if (failure === null) resolve();
+        else reject(failure);
+      });
+      this.#connectWaits.add(wait);
+
+      if (signal?.aborted) wait.cancel();
+      else this.#handle({ type: 'connect' });
+    });
+  }
+
   #dial(endpoint: string): void {
     // The handlers ignore late events of a link that was closed or replaced.
+    const isCurrent = (): boolean =>
+      this.#connection.name !== 'down' && this.#connection.link === link;
     const link: Link = this.#transport.dial(endpoint, {
       connected: (welcome) => {
-        if (this.#link === link) this.#handleConnected(endpoint, welcome);
+        if (isCurrent()) this.#becomeConnected(link, endpoint, welcome);
       },
       lost: (reason, rejected) => {
-        if (this.#link === link) this.#handleLost(reason, rejected);
+        if (isCurrent()) this.#loseConnection(reason, rejected);
       },
       receiving: () => {
-        if (this.#link === link) this.#handle({ type: 'receiving' });
+        if (isCurrent()) this.#handle({ type: 'receiving' });
       },
       replies: (replies: readonly Reply[]) => {
-        if (this.#link === link) this.#handle({ type: 'replies', replies });
+        if (isCurrent()) this.#handle({ type: 'replies', replies });
       },
     });
-    this.#link = link;
+    this.#connection = { name: 'dialing', link };
   }
 
-  #handleConnected(endpoint: string, welcome: Welcome): void {
+  #becomeConnected(link: Link, endpoint: string, welcome: Welcome): void {
     const { name, nodeId, clusterId } = welcome;
-    this.#peer = { endpoint, name, nodeId, clusterId };
+    this.#connection = { name: 'up', link, peer: { endpoint, name, nodeId, clusterId } };
     this.#handle({ type: 'connected', welcome });
-    this.#onConnected?.();
+    for (const wait of this.#connectWaits) wait.onConnected();
   }
 
-  #handleLost(reason: string, rejected: boolean): void {
-    this.#link = null;
-    this.#peer = null;
+  #loseConnection(reason: string, rejected: boolean): void {
+    this.#connection = { name: 'down' };
     this.#handle({ type: 'lost', reason, rejected });
-    this.#onLost?.(reason, rejected);
+    for (const wait of this.#connectWaits) wait.onLost(reason, rejected);
   }
 
-  #disconnect(): void {
-    const link = this.#link;
-    this.#link = null;
-    this.#peer = null;
-    link?.close();
-  }
-
-  #handleClosed(): void {
-    this.#closing.abort();
-    this.#closed.abort();
-    clearTimeout(this.#timer);
-    // `#armTimer` sets a timer only for a time before `#timerAt`, so from now on it sets no timer.
-    this.#timerAt = -Infinity;
-    this.#transport.close?.();
+  #hangUp(): void {
+    const connection = this.#connection;
+    this.#connection = { name: 'down' };
+    if (connection.name !== 'down') connection.link.close();
   }
 }
 

@@ -17,7 +17,7 @@ import { METHODS } from '#core/api/methods.js';
 import { IdMap } from '#core/collections/id-map.js';
 import { sleepUnlessAborted, TIMER_MS_MAX } from '#runtime/timers/timers.js';
 import { ConnectWait } from './connect-wait.js';
-import { RelevoError } from './error.js';
+import { hasCode, RelevoError } from './error.js';
 import { formatRequestId, type Done } from './results.js';
 import { Inbox } from '../session/inbox.js';
 import { ClientSession } from '../session/session.js';
@@ -179,8 +179,9 @@ type Connection =
 export class Calls {
   readonly #endpoints: readonly string[];
   readonly #transport: Transport;
-  readonly #timeoutMs: number;
   readonly #session: ClientSession;
+  /** The default timeout of a call. */
+  readonly timeoutMs: number;
   /** Without a login, requests are anonymous unless their settings name a caller. */
   login: UserLogin | null = null;
 
@@ -208,11 +209,10 @@ export class Calls {
   #timer: NodeJS.Timeout | undefined;
   #timerAt = Infinity;
 
-  /** `timeoutMs` is the default for calls. */
   constructor(endpoints: readonly string[], transport: Transport, timeoutMs: number) {
     this.#endpoints = endpoints;
     this.#transport = transport;
-    this.#timeoutMs = timeoutMs;
+    this.timeoutMs = timeoutMs;
     // Each waiting update and each lease that is kept alive listens.
     setMaxListeners(0, this.closed);
     const seed = Math.floor(Math.random() * 2 ** 32);
@@ -255,6 +255,18 @@ export class Calls {
     return this.#connection.name === 'up' ? this.#connection.peer : null;
   }
 
+  /** Until then, a missing connection may mean a wrong setup. So nothing may wait for it without a limit. */
+  get hasEverConnected(): boolean {
+    return this.#session.hasEverConnected;
+  }
+
+  /** If a timeout comes while there is no connection, this adds the cause to its message. Other errors stay. */
+  explainTimeout<Failure>(error: Failure): Failure | RelevoError {
+    if (!hasCode(error, 'timeout') || this.#connection.name === 'up') return error;
+    const text = `${error.message}. ${this.#session.connectionStatus}`;
+    return new RelevoError(error.code, error.outcome, text, error.requestId);
+  }
+
   #acceptsAllCalls(): boolean {
     return this.#phase.name === 'open' || this.#phase.name === 'finishing';
   }
@@ -286,7 +298,7 @@ export class Calls {
     settings: CallSettings,
   ): Promise<number> {
     const { signal, requestId } = settings;
-    const timeoutMs = settings.timeoutMs > 0 ? settings.timeoutMs : this.#timeoutMs;
+    const timeoutMs = settings.timeoutMs > 0 ? settings.timeoutMs : this.timeoutMs;
     const endsAt = performance.now() + timeoutMs;
     try {
       if (await first.wait(timeoutMs, signal)) return Math.max(1, endsAt - performance.now());
@@ -294,8 +306,10 @@ export class Calls {
       throw error instanceof RelevoError ? withRequestId(error, requestId) : error;
     }
     if (signal?.aborted) throw notSentError('cancelled', requestId);
-    const text = `the client was not logged in before the timeout; nothing happened: try again. ${this.#session.connectionStatus}`;
-    throw withRequestId(new RelevoError('timeout', 'not-done', text), requestId);
+    const text = 'the client was not logged in before the timeout; nothing happened: try again';
+    throw this.explainTimeout(
+      withRequestId(new RelevoError('timeout', 'not-done', text), requestId),
+    );
   }
 
   #callWithToken<Result>(
@@ -605,7 +619,7 @@ export class Calls {
   /** Resolves with the first connection, or rejects with a RelevoError. A call also connects by itself. */
   connect(signal: AbortSignal | undefined): Promise<void> {
     return new Promise<void>((resolve, reject) => {
-      const wait = new ConnectWait(this.#endpoints, this.#timeoutMs, signal, (failure) => {
+      const wait = new ConnectWait(this.#endpoints, this.timeoutMs, signal, (failure) => {
         this.#connectWaits.delete(wait);
         if (failure === null) resolve();
         else reject(failure);

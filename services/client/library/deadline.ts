@@ -2,10 +2,12 @@
  * Applies the user's timeout and signal to a whole operation of many calls, such as an update or the wait for a lock.
  */
 import { performance } from 'node:perf_hooks';
+import type { Calls } from './calls.js';
 import { asNotDone, RelevoError } from './error.js';
 import type { CallOptions } from './types.js';
 
 export class Deadline {
+  readonly #calls: Calls;
   readonly #timeoutMs: number | undefined;
   readonly #endsAt: number;
   readonly #signal: AbortSignal | undefined;
@@ -20,11 +22,13 @@ export class Deadline {
    * message of an error, as in "KEY was not updated".
    */
   constructor(
+    calls: Calls,
     timeoutMs: number | undefined,
     signal: AbortSignal | undefined,
     closed: AbortSignal,
     consequence: () => string,
   ) {
+    this.#calls = calls;
     this.#timeoutMs = timeoutMs;
     this.#endsAt = performance.now() + (timeoutMs ?? Infinity);
     this.#signal = signal;
@@ -57,9 +61,12 @@ export class Deadline {
 
   /** Returns the error for the user, if a failed call leaves nothing behind. It never has the outcome `unknown`. */
   explain(error: unknown): unknown {
-    return error instanceof RelevoError && this.#timeout?.aborted === true
-      ? new RelevoError('timeout', 'not-done', this.#describeTimeout())
-      : asNotDone(error, this.#consequence());
+    const explained =
+      error instanceof RelevoError && this.#timeout?.aborted === true
+        ? new RelevoError('timeout', 'not-done', this.#describeTimeout())
+        : asNotDone(error, this.#consequence());
+    // A call's own message already describes the connection.
+    return explained === error ? error : this.#calls.explainTimeout(explained);
   }
 
   /** Waits for something that is not a call. Rejects if the operation must end. */
@@ -96,8 +103,13 @@ export class Deadline {
   #error(): RelevoError {
     if (this.#closed.aborted)
       return new RelevoError('closed', 'not-done', `${this.#consequence()}: the client was closed`);
-    return this.#signal?.aborted
-      ? new RelevoError('cancelled', 'not-done', `${this.#consequence()}: the call was cancelled`)
-      : new RelevoError('timeout', 'not-done', `${this.#describeTimeout()}; try again`);
+    if (this.#signal?.aborted)
+      return new RelevoError(
+        'cancelled',
+        'not-done',
+        `${this.#consequence()}: the call was cancelled`,
+      );
+    const text = `${this.#describeTimeout()}; try again`;
+    return this.#calls.explainTimeout(new RelevoError('timeout', 'not-done', text));
   }
 }

@@ -13,7 +13,7 @@ export interface Endpoints {
  * Accepts `host`, `host:port`, only a port for this machine, or a URL with `http` or `https`. Several endpoints are
  * separated by commas, or given as a list. Throws a TypeError that names the invalid endpoint.
  */
-export function parseEndpoints(endpoints: string | readonly string[]): Endpoints {
+export function parseEndpoints(endpoints: unknown): Endpoints {
   const list: unknown = typeof endpoints === 'string' ? endpoints.split(',') : endpoints;
   if (!Array.isArray(list) || list.length === 0 || !list.every(isText)) {
     throw new TypeError("give at least one endpoint as text, such as '127.0.0.1:2379'");

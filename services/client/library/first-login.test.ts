@@ -100,8 +100,15 @@ test('each call waits for the cluster with its own timeout and signal', () =>
     );
     cancel.abort();
     await expect(relevo.get('a', { timeoutMs: 3_000 })).rejects.toThrow('connection refused');
+    const laterWatch = resultOf(relevo.watch('a').next());
     node.down = false;
-    expect(await results).toEqual(['cancelled not-done', 'timeout unknown', 'ok', 'ok']);
+    expect(await results).toEqual([
+      'cancelled not-done',
+      'timeout unknown',
+      'ok',
+      'timeout not-done',
+    ]);
+    expect(await laterWatch).toBe('ok');
   }));
 
 test('the login goes on after a call with a short timeout has given up', () =>

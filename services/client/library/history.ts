@@ -45,7 +45,8 @@ export async function readHistory(
       if (history !== null) return history;
       const stopCode = stopSignal.aborted ? 'cancelled' : 'closed';
       const code = timeout.aborted ? 'timeout' : stopCode;
-      throw new RelevoError(code, 'not-done', 'the history was not read to its end');
+      const text = 'the history was not read to its end';
+      throw calls.explainTimeout(new RelevoError(code, 'not-done', text));
     } catch (error) {
       // `oldestRevision` is set only if a compaction has ended the watch.
       if (watch.oldestRevision === null) throw error;

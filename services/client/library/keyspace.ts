@@ -173,8 +173,9 @@ export abstract class Keyspace {
   /**
    * Resolves when this program holds the lock. Waiters, including etcd's clients, get the lock in order of arrival.
    * The lock is not reentrant: a second call waits until the first caller releases the lock.
-   * A waiter outlives an outage. Rejects with `key-in-use` if an ordinary key begins with `name/`,
-   * because that key would block the lock. A lock with a longer name, such as `name/part`, makes this one wait.
+   * A waiter outlives an outage, but fails like any call if the client has never connected.
+   * Rejects with `key-in-use` if an ordinary key begins with `name/`, because that key would block the lock.
+   * A lock with a longer name, such as `name/part`, makes this one wait.
    * The lock's key has the value `HOST pid 1234`, and the error after `timeoutMs` names the holder.
    */
   lock(this: Keys & Keyspace, name: string, options?: LockOptions): Promise<Ownership>;

@@ -7,6 +7,7 @@ import { inspect } from 'node:util';
 import { KEY_IN_USE } from '#core/api/errors.js';
 import { quoteText } from '#core/text/safe-text.js';
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
+import type { Calls } from './calls.js';
 import { Deadline } from './deadline.js';
 import { hasCode, RelevoError } from './error.js';
 import { fullKeys, toFullKey } from './full-keys.js';
@@ -17,7 +18,7 @@ import type { CallOptions, Compare, Data, KeptAlive, Keys, KeySelector, LeaseId 
 export interface LockOptions {
   /** If this program dies, the next candidate wins after this many seconds. The default is 10. */
   readonly ttl?: number | undefined;
-  /** The timeout for the wait, in milliseconds. Default: no limit. */
+  /** The timeout for the wait, in milliseconds. Default: no limit, once the client has connected. */
   readonly timeoutMs?: number | undefined;
   /** Ends the wait. It has no effect once the call has returned. */
   readonly signal?: AbortSignal | undefined;
@@ -76,7 +77,14 @@ export class ClientLocks {
   readonly waits = new Set<AbortController>();
   readonly functions = new Set<Promise<unknown>>();
   readonly candidates = new Set<Candidate>();
+  /** @internal */
+  readonly calls: Calls;
   #isClosed = false;
+
+  /** @internal */
+  constructor(calls: Calls) {
+    this.calls = calls;
+  }
 
   /** Whether the client closes, or has closed. */
   get isClosed(): boolean {
@@ -130,6 +138,7 @@ async function compete(candidacy: Candidacy, options: LockOptions, shouldWait: b
   throwIfClosed(candidacy);
   const wait = new AbortController();
   const deadline = new Deadline(
+    locks.calls,
     options.timeoutMs,
     options.signal,
     wait.signal,
@@ -146,7 +155,8 @@ async function compete(candidacy: Candidacy, options: LockOptions, shouldWait: b
         candidate = await Candidate.create(candidacy, options.ttl, deadline);
         return { candidate, hasWon: await candidate.compete(shouldWait) };
       } catch (error) {
-        const mayPass = hasCode(error, 'lease-not-found') || (shouldWait && isTransient(error));
+        const outlivesOutage = shouldWait && locks.calls.hasEverConnected;
+        const mayPass = hasCode(error, 'lease-not-found') || (outlivesOutage && isTransient(error));
         const { signal } = deadline.cancellingOptions();
         if (!mayPass || signal.aborted) throw error;
         await sleepUnlessAborted(RETRY_MS, signal);
@@ -170,10 +180,10 @@ async function compete(candidacy: Candidacy, options: LockOptions, shouldWait: b
  */
 async function withHolder(
   error: unknown,
-  { keys, name }: Candidacy,
+  { keys, locks, name }: Candidacy,
   revision: number,
 ): Promise<unknown> {
-  if (!hasCode(error, 'timeout') || revision === 0) return error;
+  if (!hasCode(error, 'timeout') || revision === 0 || locks.calls.peer === null) return error;
   const options = { ...OLDEST, maxCreateRevision: revision - 1, timeoutMs: WITHDRAW_TIMEOUT_MS };
   const read = await keys.range(selectCandidates(name), options).catch(() => null);
   const holder = read?.pairs[0];
@@ -264,7 +274,8 @@ class Candidate implements Ownership {
       if (error === null) return;
       const hasExpired = isTransient(error) || error.code === 'lease-not-found';
       // The error's advice concerns the keep-alive, not the lock.
-      const reason = `its lease is lost: ${error.reason}`;
+      const cause = new RelevoError(error.code, error.outcome, error.reason);
+      const reason = `its lease is lost: ${locks.calls.explainTimeout(cause).message}`;
       this.#endOwnership(reason, hasExpired && !this.#hasWon ? 'lease-not-found' : 'not-owner');
     });
   }

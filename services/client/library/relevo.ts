@@ -45,7 +45,7 @@ import {
   CONNECT_SIGNATURES,
   KEYS_SIGNATURES,
 } from './signatures.js';
-import { networkTransport, type Transport } from './transport.js';
+import { networkTransport, rejectingTransport, type Transport } from './transport.js';
 import type {
   CallOptions,
   ClientOptions,
@@ -102,7 +102,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   /** @internal */
   readonly updates: Updates;
   /** @internal */
-  readonly locks = new ClientLocks();
+  readonly locks: ClientLocks;
   readonly #calls: Calls;
   readonly #login: Login | null;
 
@@ -113,13 +113,17 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
    * The endpoints are proxies or nodes: `host[:port]`, a URL, or only a port for this machine. Several endpoints are
    * given as a list, or separated by commas. The first endpoint is tried first. When a connection breaks, the next
    * endpoint is tried. Throws a `TypeError` for an invalid argument, a `TlsProblem` for an invalid TLS file, or a
-   * `RelevoError` with the code `plaintext` if an endpoint needs TLS.
+   * `RelevoError` with the code `plaintext` if an endpoint needs TLS. An endpoint that is `undefined` fails each call
+   * instead, so that a program can be built without its environment variables.
    */
-  constructor(endpoints: string | readonly string[], options?: ClientOptions);
+  constructor(
+    endpoints: string | undefined | readonly (string | undefined)[],
+    options?: ClientOptions,
+  );
   /** @internal */
   constructor(endpoints: readonly string[], options: ClientOptions, transport: Transport);
   constructor(
-    endpoints: string | readonly string[],
+    endpoints: string | undefined | readonly (string | undefined)[],
     options: ClientOptions = {},
     givenTransport?: Transport,
   ) {
@@ -127,7 +131,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     const problem = CLIENT_OPTIONS(options);
     if (problem !== null) throw new TypeError(`new Relevo(endpoints, options): options${problem}`);
     const { addresses, transport } = givenTransport
-      ? { addresses: [endpoints].flat(), transport: givenTransport }
+      ? { addresses: [...(endpoints as readonly string[])], transport: givenTransport }
       : prepareNetwork(endpoints, options);
     const { timeoutMs = SESSION_DEFAULTS.timeoutMs, user } = options;
     const calls = new Calls(addresses, transport, timeoutMs);
@@ -137,7 +141,8 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     this.lease = new LeaseCalls(calls);
     this.auth = new AuthCalls(calls);
     this.cluster = new ClusterCalls(calls);
-    this.updates = new Updates(calls, timeoutMs);
+    this.updates = new Updates(calls);
+    this.locks = new ClientLocks(calls);
   }
 
   /**
@@ -148,6 +153,8 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     endpoints: string | readonly string[],
     options: ConnectOptions = {},
   ): Promise<Relevo> {
+    // Unlike the constructor, this throws for an undefined endpoint.
+    parseEndpoints(endpoints);
     const { signal, ...clientOptions } = options;
     return new Relevo(endpoints, clientOptions).#connect(signal);
   }
@@ -305,7 +312,8 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
    * Streams the changes of the selected keys: `for await (const { changes } of client.watch({ prefix: 'a/' }))`. The
    * watch resumes after a failover, so each change comes once and in order. The watch ends with `break`, with its
    * signal, or when the client closes. Throws a `RelevoError` with the code `revision-compacted` if you read more
-   * slowly than old revisions are removed (docs/decisions.md#history).
+   * slowly than old revisions are removed (docs/decisions.md#history). It waits through an outage, but throws `timeout`
+   * like any call if the client has never connected.
    */
   watch(selector: Data | KeySelector, options: WatchOptions = {}): Watcher {
     return new Watch(this.#calls, toSelector(selector), options);
@@ -365,7 +373,13 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
 }
 
 /** Checks the endpoints and loads the TLS files, but opens no connection. */
-function prepareNetwork(endpoints: string | readonly string[], options: ClientOptions) {
+function prepareNetwork(endpoints: unknown, options: ClientOptions) {
+  if ([endpoints].flat().includes(undefined)) {
+    const text =
+      "an endpoint of this client is undefined; give new Relevo an address, such as '127.0.0.1:2379'";
+    return { addresses: ['undefined'], transport: rejectingTransport(text) };
+  }
+
   const { addresses, scheme } = parseEndpoints(endpoints);
   if (scheme === 'http' && options.tls !== undefined) {
     throw new TypeError(

@@ -60,3 +60,13 @@ export function networkTransport(
     close: () => identity?.close(),
   };
 }
+
+/** Rejects each dial, so that each call fails at once with this message. */
+export function rejectingTransport(message: string): Transport {
+  return {
+    dial: (_endpoint, events) => {
+      const rejection = setImmediate(() => events.lost(message, /* rejected */ true));
+      return { send: () => undefined, close: () => clearImmediate(rejection) };
+    },
+  };
+}

@@ -54,13 +54,11 @@ export const notOwnerError = (): RelevoError =>
 /** A client shares this object with its namespaces. */
 export class Updates {
   readonly #calls: Calls;
-  readonly #defaultTimeoutMs: number;
   /** For each key with updates, a promise that resolves when all these updates have ended. */
   readonly #queues = new Map<string, Promise<void>>();
 
-  constructor(calls: Calls, defaultTimeoutMs: number) {
+  constructor(calls: Calls) {
     this.#calls = calls;
-    this.#defaultTimeoutMs = defaultTimeoutMs;
   }
 
   get clientClosing(): AbortSignal {
@@ -95,7 +93,8 @@ export class Updates {
     const key = Buffer.from(givenKey);
     const id = Buffer.from(toFullKey(keys, key)).toString('latin1');
     const deadline = new Deadline(
-      options.timeoutMs ?? this.#defaultTimeoutMs,
+      this.#calls,
+      options.timeoutMs ?? this.#calls.timeoutMs,
       options.signal,
       this.#calls.closed,
       () => `${describeKey(key)} was not updated`,
@@ -132,7 +131,8 @@ export class Updates {
         ...options,
         ...deadline.options(),
       }).catch((error: unknown) => {
-        throw withoutRequestId(error, key);
+        if (!(error instanceof RelevoError) || error.outcome !== 'unknown') throw error;
+        throw this.#calls.explainTimeout(withoutRequestId(error, key));
       });
       if (succeeded) return value;
       const pauseMs = conflictBackoffMs(attempts, Math.random());
@@ -152,8 +152,7 @@ function describeWrongResult(value: unknown): string {
 }
 
 /** The caller cannot repeat the write of an update, so the error must not advise that. */
-function withoutRequestId(error: unknown, key: Buffer): unknown {
-  if (!(error instanceof RelevoError) || error.outcome !== 'unknown') return error;
+function withoutRequestId(error: RelevoError, key: Buffer): RelevoError {
   const text = `${error.reason}; ${describeKey(key)} may have been updated: read it before you try again`;
   return new RelevoError(error.code, 'unknown', text);
 }

@@ -11,6 +11,7 @@ import {
   type Event,
 } from '#proto/generated/messages.js';
 import { ANONYMOUS } from '#core/envelope/frames.js';
+import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import type { Calls, OpenWatch } from './calls.js';
 import { hasCode, RelevoError } from './error.js';
 import { toKeyRange } from './requests.js';
@@ -36,8 +37,8 @@ export class Watch implements Watcher {
   readonly #signal: AbortSignal | undefined;
   /** The current call, or null before the first call. Each new login starts a new call. */
   #call: OpenWatch | null = null;
-  /** Ends the wait for the client's first login. It is null if the watch did not wait. */
-  #loginWait: AbortController | null = null;
+  /** Ends the waits for the client's first connection and first login. It is null if the watch did not wait. */
+  #firstWaits: AbortController | null = null;
   /** The position of the last received message. The call after a new login resumes from here. */
   #position: Uint8Array | undefined;
   readonly #received: ReceivedMessage[] = [];
@@ -57,6 +58,19 @@ export class Watch implements Watcher {
     if (this.#signal?.aborted === true) this.#stop();
     else this.#signal?.addEventListener('abort', this.#stop);
     void this.#run(calls, request);
+    if (!calls.hasEverConnected && this.#outcome === null) void this.#failUnlessConnected(calls);
+  }
+
+  /** This runs beside the watch. If the watch waited for the connection, later calls would overtake it. */
+  async #failUnlessConnected(calls: Calls): Promise<void> {
+    this.#firstWaits ??= new AbortController();
+    const { signal } = this.#firstWaits;
+    await sleepUnlessAborted(calls.timeoutMs, signal);
+    if (signal.aborted || calls.hasEverConnected) return;
+
+    this.#call?.cancel();
+    const text = `the watch did not begin within ${calls.timeoutMs} ms; try again`;
+    this.#finish(calls.explainTimeout(new RelevoError('timeout', 'not-done', text)));
   }
 
   async #run(calls: Calls, request: Uint8Array): Promise<void> {
@@ -79,8 +93,8 @@ export class Watch implements Watcher {
   /** It also resolves if the watch is stopped. */
   async #waitForLogin({ login, closing }: Calls): Promise<void> {
     if (this.#outcome !== null) return;
-    this.#loginWait = new AbortController();
-    await login?.first?.wait(Infinity, AbortSignal.any([this.#loginWait.signal, closing]));
+    this.#firstWaits ??= new AbortController();
+    await login?.first?.wait(Infinity, AbortSignal.any([this.#firstWaits.signal, closing]));
     if (closing.aborted)
       throw new RelevoError('closed', 'not-done', 'this client is closed; connect again');
   }
@@ -145,7 +159,6 @@ export class Watch implements Watcher {
   }
 
   readonly #stop = (): void => {
-    this.#loginWait?.abort();
     this.#call?.cancel();
     this.#received.length = 0;
     this.#outcome = { error: null };
@@ -153,6 +166,7 @@ export class Watch implements Watcher {
   };
 
   #finish(error: Error | null): void {
+    this.#firstWaits?.abort();
     this.#signal?.removeEventListener('abort', this.#stop);
     this.#outcome ??= { error };
     this.#wake();

@@ -29,6 +29,7 @@ export class Dialer {
   readonly #config: SessionConfig;
   readonly #ports: SessionPorts;
   #phase: Phase = 'idle';
+  #hasEverConnected = false;
   #redialAt = 0;
   #peerIsNode = false;
   #peerHasLocalSessions = false;
@@ -75,6 +76,10 @@ export class Dialer {
   /** The shorter of the last two steps of the handshake. A single slow step was only a pause of the peer. */
   get roundTripMs(): number {
     return Math.min(this.#previousStepMs, this.#dialStopwatch?.elapsedMs ?? 0);
+  }
+
+  get hasEverConnected(): boolean {
+    return this.#hasEverConnected;
   }
 
   get peerIsNode(): boolean {
@@ -146,6 +151,7 @@ export class Dialer {
   onConnected({ nodeId, hasLocalSessions = false }: Welcome): void {
     this.#peerHasLocalSessions = hasLocalSessions;
     this.#phase = 'up';
+    this.#hasEverConnected = true;
     // A proxy reports the node id 0.
     this.#peerIsNode = nodeId !== 0;
     this.#failedDials = 0;

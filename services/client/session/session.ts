@@ -196,6 +196,10 @@ export class ClientSession {
     return this.#dialer.phase === 'up' || this.#dialer.phase === 'dialing';
   }
 
+  get hasEverConnected(): boolean {
+    return this.#dialer.hasEverConnected;
+  }
+
   checkInvariants(): void {
     const calls = this.#calls.values();
     const inFlight = this.#outgoing.open.values();

@@ -14,6 +14,11 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'every order of events in small clusters',
   },
   {
+    name: 'simulated-library',
+    file: 'dist/testing/simulated-library/main.js',
+    checks: 'programs with the real library, under faults in simulated time',
+  },
+  {
     name: 'upgrade',
     file: 'dist/testing/compatibility/upgrade/main.js',
     checks: 'a rolling upgrade between two packages and its way back, under load',

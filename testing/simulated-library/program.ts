@@ -1,0 +1,196 @@
+/** One client of the real library, from its creation to its close. It checks what must hold for every call. */
+import { RelevoError } from '#services/client/library/error.js';
+import { Relevo } from '#services/client/library/relevo.js';
+import type { CallOptions } from '#services/client/library/types.js';
+import { passwordOf } from '#simulator/cluster/etcd-api/users.js';
+import type { Random } from '#simulator/cluster/random.js';
+import { UNKNOWN_HOST, type Host } from './host.js';
+import type { LibraryWorld } from './world.js';
+
+export type Setup = 'right' | 'wrong endpoint' | 'wrong password';
+
+/** A program that is `finishing` begins nothing new. `deadline` is the latest one of its calls of `close`. */
+type Phase =
+  | { readonly name: 'working' | 'finishing' | 'closed' }
+  | { readonly name: 'closing'; readonly deadline: number };
+
+const SAYS_NOT_DONE = /nothing (happened|was written)|was not (updated|won)/;
+const SAYS_UNKNOWN = /may have (happened|been (updated|applied))|not known/;
+
+const CLOSE_TIMEOUTS_MS = [0, 30, 1_000, 5_000, Infinity, Infinity];
+/** A candidate that gives up may take a second to withdraw. */
+const LATE_MS_MAX = 1_100;
+/** Timers count whole milliseconds. */
+const ROUNDING_MS = 2;
+
+export class Program {
+  readonly world: LibraryWorld;
+  readonly random: Random;
+  readonly client: Relevo;
+  /** The client's default timeout. */
+  readonly timeoutMs: number;
+  /** The calls that have not settled. */
+  readonly pending = new Set<{ readonly name: string }>();
+  /** The keys of the locks whose functions run. */
+  readonly jobs = new Set<string>();
+  /** For each living watch or mirror: whether it has all changes. */
+  readonly followers = new Set<() => boolean>();
+  #phase: Phase = { name: 'working' };
+  #token: string | undefined;
+  /** When the client last had a connection, by the clock of the world. */
+  #connectedAt = -Infinity;
+
+  /** It must be created in a turn of its host. */
+  constructor(
+    readonly host: Host,
+    readonly setup: Setup,
+  ) {
+    const { world } = host;
+    this.world = world;
+    this.random = world.random.fork();
+    this.timeoutMs = this.random.pick([1_500, 4_000, 30_000]);
+
+    const servers = this.random.chance(0.8) ? world.proxies : world.nodes;
+    const names = this.random.shuffle(servers.map(({ name }) => name));
+    const endpoints = setup === 'wrong endpoint' ? ['nowhere'] : names;
+    const password = setup === 'wrong password' ? 'wrong' : passwordOf('ada');
+    const user = world.plan.hasUsers === true ? { name: 'ada', password } : undefined;
+    this.client = new Relevo(endpoints, { timeoutMs: this.timeoutMs, user }, host);
+    host.afterTurn = () => this.#inspect();
+  }
+
+  get phase(): Phase['name'] {
+    return this.#phase.name;
+  }
+
+  get isOpen(): boolean {
+    return this.phase === 'working' || this.phase === 'finishing';
+  }
+
+  check(property: string, holds: boolean, detail: string): void {
+    this.world.check(property, holds, `${this.host.name}: ${detail}`);
+  }
+
+  /** Draws a timeout, a signal that is aborted soon, or neither. */
+  drawOptions(): CallOptions {
+    const { random } = this;
+    if (random.chance(0.6)) return {};
+    const ms = random.integer(3, random.pick([30, 3_000]));
+    return random.chance(0.7) ? { timeoutMs: ms } : { signal: AbortSignal.timeout(ms) };
+  }
+
+  /** Makes a call that must settle within `limitMs`. Resolves with its result or its error. */
+  async call<Result>(
+    name: string,
+    limitMs: number,
+    start: () => Promise<Result>,
+  ): Promise<Result | RelevoError> {
+    const { host, world } = this;
+    const call = { name };
+    const beganAt = world.now;
+    this.pending.add(call);
+    host.say(`calls ${name}`);
+
+    try {
+      const result = await start();
+      host.say(`${name}: ok`);
+      return result;
+    } catch (error) {
+      if (!(error instanceof RelevoError)) throw error;
+      host.say(`${name}: ${error.code}, ${error.outcome}`);
+      // A message may name the real host, so it is not part of the hash.
+      world.trace.detail(world.now, host.name, () => error.message);
+      this.#checkError(name, error, beganAt);
+      return error;
+    } finally {
+      this.pending.delete(call);
+      const tookMs = world.now - beganAt;
+      const isInTime = tookMs <= limitMs + LATE_MS_MAX || !host.isPunctual;
+      this.check('a call keeps its timeout', isInTime, `${name} took ${tookMs} of ${limitMs} ms`);
+    }
+  }
+
+  /** Like `call`, for a lock, a campaign or a watch. These have no default timeout once the client has connected. */
+  async wait<Result>(
+    name: string,
+    { timeoutMs }: CallOptions,
+    start: () => Promise<Result>,
+  ): Promise<Result | RelevoError> {
+    const { host } = this;
+    const hadConnected = host.connections > 0;
+    const watchdog = host.startTimer((timeoutMs ?? this.timeoutMs) + LATE_MS_MAX, () => {
+      this.check('no wait hides a wrong setup', host.connections > 0 || !host.isPunctual, name);
+    });
+    watchdog.unref();
+
+    // The timeout of `lock` does not cover its job.
+    const limitMs = name === 'lock' ? Infinity : (timeoutMs ?? Infinity);
+    const result = await this.call(name, limitMs, start);
+    watchdog.clear();
+    if (!(result instanceof RelevoError) || timeoutMs !== undefined) return result;
+
+    if (['timeout', 'no-leader', 'connection-lost', 'stopping'].includes(result.code)) {
+      this.check('a wait outlives an outage', !hadConnected, `${name}: ${result.message}`);
+      this.world.note('wait fails without a first connection');
+    }
+    return result;
+  }
+
+  finish(): void {
+    if (this.phase === 'working') this.#phase = { name: 'finishing' };
+  }
+
+  /** Some programs close twice, as from a signal handler and from `finally`. */
+  closeAfter(ms: number): void {
+    const { host, random } = this;
+    const close = (): Promise<void> => this.#close(random.pick(CLOSE_TIMEOUTS_MS));
+    host.spawn(ms, close);
+    if (random.chance(0.5)) host.spawn(ms + random.exponential(50), close);
+  }
+
+  async #close(timeoutMs: number): Promise<void> {
+    const { host, world } = this;
+    if (this.phase !== 'closed') {
+      const earlier = this.#phase.name === 'closing' ? this.#phase.deadline : 0;
+      this.#phase = { name: 'closing', deadline: Math.max(earlier, host.clock + timeoutMs) };
+    }
+    if (host.connections === 0) world.note('close before the first connection');
+    const hadJob = this.jobs.size > 0;
+
+    await this.call(`close(${timeoutMs})`, Infinity, () => this.client.close(timeoutMs));
+    if (this.#phase.name !== 'closing') return;
+    const leftMs = this.#phase.deadline - host.clock;
+    this.#phase = { name: 'closed' };
+    if (!host.isPunctual) return;
+
+    const hasJob = this.jobs.size > 0;
+    this.check('close waits for the jobs', !hasJob || leftMs < ROUNDING_MS, `${leftMs} ms early`);
+    this.check('close keeps its timeout', leftMs > -ROUNDING_MS, `${-leftMs} ms late`);
+    if (hadJob) world.note(hasJob ? 'close gives up a job' : 'close waits for a job');
+  }
+
+  #checkError(name: string, { code, outcome, message }: RelevoError, beganAt: number): void {
+    const detail = `${name}: ${code}, ${outcome}: ${message}`;
+    const contradiction = outcome === 'unknown' ? SAYS_NOT_DONE : SAYS_UNKNOWN;
+    this.check('a message agrees with its outcome', !contradiction.test(message), detail);
+    this.check('only a closed client says so', code !== 'closed' || !this.isOpen, detail);
+
+    const hadConnection = this.#connectedAt >= beganAt || this.client.peer !== null;
+    if (code !== 'timeout' || hadConnection || !this.isOpen || !this.host.isPunctual) return;
+    this.world.note('timeout without a connection');
+    const cause = this.setup === 'wrong endpoint' ? UNKNOWN_HOST : 'no connection';
+    this.check('a timeout names a missing connection', message.includes(cause), detail);
+  }
+
+  #inspect(): void {
+    const { token, peer } = this.client;
+    if (this.#token !== undefined && token !== this.#token) this.world.note('login renewed');
+    this.#token = token;
+    this.#connectedAt = peer === null ? Math.min(this.#connectedAt, this.world.now) : Infinity;
+
+    if (this.phase !== 'closed') return;
+    const { timers, links } = this.host;
+    const left = `${timers.size} timers and ${links.size} connections`;
+    this.check('close leaves nothing', timers.size + links.size === 0, left);
+  }
+}

@@ -54,7 +54,7 @@ export class ClusterCalls {
         throw error;
       });
     } catch (error) {
-      throw error instanceof RelevoError && error.outcome === 'unknown' ? asUnknown(error) : error;
+      throw isUnknown(error) ? this.#calls.explainTimeout(asUnknown(error)) : error;
     }
   }
 
@@ -64,6 +64,8 @@ export class ClusterCalls {
   transfer(to: number, options: CallOptions = {}, from?: number): Promise<Transfer> {
     return transferLeadership({ to, from }, async (request) => {
       return (await callMethod(this.#calls, 'TransferLeadership', request, options)).response;
+    }).catch((error: unknown) => {
+      throw isUnknown(error) ? this.#calls.explainTimeout(error) : error;
     });
   }
 }
@@ -94,6 +96,9 @@ export async function transferLeadership(
     }
   }
 }
+
+const isUnknown = (error: unknown): error is RelevoError =>
+  error instanceof RelevoError && error.outcome === 'unknown';
 
 /** Replaces the advice, which is meant for reads and writes of keys. */
 function asUnknown({ code, reason }: RelevoError): RelevoError {

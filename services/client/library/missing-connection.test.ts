@@ -105,6 +105,15 @@ describe('after the first connection', () => {
       expect(await calls[0]).toMatchObject({ outcome: 'not-done', message: CAUSE });
     }));
 
+  test('a change of members names the missing connection', () =>
+    simulated(async () => {
+      await relevo.put('a', 1);
+      node.mute = true;
+      setTimeout(beginOutage, 20);
+      const change = relevo.cluster.changeMember({ id: 2 } as never);
+      await expect(change).rejects.toMatchObject({ outcome: 'unknown', message: CAUSE });
+    }));
+
   test('a lost lock names the missing connection', () =>
     simulated(async () => {
       const { signal } = await relevo.lock('job', { ttl: 2 });

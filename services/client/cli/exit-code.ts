@@ -60,6 +60,13 @@ export function nullIf(code: RelevoError['code']): (error: unknown) => null {
   };
 }
 
+/** Returns the error for a command that has done some of its steps. It must not promise that nothing was changed. */
+export function asPartlyDone(error: unknown, remedy: string): unknown {
+  if (exitCodeForError(error) !== ExitCode.unavailable) return error;
+  const reason = error instanceof RelevoError ? error.reason : (error as Error).message;
+  return new RelevoError('timeout', 'unknown', `${reason}; the earlier steps are done: ${remedy}`);
+}
+
 /**
  * Returns the exit code for an expected error. Returns null for any other error, which is a bug and must not be hidden.
  */

@@ -270,6 +270,9 @@ function formatRetryAdvice(
   words: readonly string[],
   command: string,
 ): string {
+  const isRetry = withoutRequestId(words).length < words.length;
+  if (outcome === 'not-done' && isRetry)
+    return 'This retry was not sent. Run the same command again, with its request id.\n';
   if (outcome === 'not-done') return 'Nothing was changed. You can run the same command again.\n';
   if (outcome !== 'unknown' || requestId === undefined) return '';
   if (code === 'session-expired' || isAnswerMissing(code)) {
@@ -278,11 +281,6 @@ function formatRetryAdvice(
       `It is unknown whether the write (request id ${requestId}) was carried out. ${why}, so it ` +
       'cannot be repeated safely.\nRead the key first, and write again only if the write is missing.\n'
     );
-  }
-  // `auth enable` consists of several writes, so it takes no request id.
-  const hasSeveralWrites = words.some((word, at) => word === 'enable' && words[at - 1] === 'auth');
-  if (hasSeveralWrites) {
-    return 'It is unknown whether the write was carried out. Check that before you repeat it.\n';
   }
   const retryArguments = ['--request-id', requestId, ...withoutRequestId(words)]
     .map(shellQuote)

@@ -1,5 +1,6 @@
 /** Implements `client.auth`, which manages users, roles and permissions through etcd's Auth API. */
 import { PermissionType, type Permission as WirePermission } from '#proto/generated/messages.js';
+import { RelevoError } from './error.js';
 import { callMethod } from './call-method.js';
 import type { Calls } from './calls.js';
 import { checkArguments } from './argument-checks.js';
@@ -57,10 +58,22 @@ export class AuthCalls {
 
   /**
    * Turns authentication on. The user root gets `rootPassword`, and is created if it does not exist. This takes several
-   * writes, and is safe to retry.
+   * writes, and is safe to retry. If the cluster fails during them, the outcome is `unknown`.
    */
   async enable(rootPassword?: string, options: CallOptions = {}): Promise<void> {
-    const { enabled, users } = await this.status(options);
+    const status = await this.status(options);
+    await this.#enable(status, rootPassword, options).catch((error: unknown) => {
+      if (!(error instanceof RelevoError) || error.outcome === 'refused') throw error;
+      const text = `${error.reason}; some steps may have happened: enable authentication again`;
+      throw new RelevoError(error.code, 'unknown', text);
+    });
+  }
+
+  async #enable(
+    { enabled, users }: AuthStatus,
+    rootPassword: string | undefined,
+    options: CallOptions,
+  ): Promise<void> {
     const root = users.find(({ name }) => name === ROOT);
     if (rootPassword === undefined) {
       if (root?.roles.includes(ROOT) !== true) await this.grantRole(ROOT, ROOT, options);

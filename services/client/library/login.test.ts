@@ -31,15 +31,20 @@ const ok = ({ id }: Request, payload: Uint8Array = NO_BYTES): Reply => ({
 });
 
 /** Connects to a proxy at which the first login has ended when a write arrives. It accepts `loginsMax` logins. */
-async function connect(outcome: Outcome, loginsMax: number) {
+async function connect(
+  outcome: Outcome,
+  loginsMax: number,
+  loginOutcome: Outcome = Outcome.refused,
+) {
   const writes: Request[] = [];
   let logins = 0;
   const answer = (request: Request): Reply => {
     if (request.kind === RequestKind.login) {
-      if (++logins > loginsMax) return failure(request.id, Outcome.refused, 'login-failed', '');
+      if (++logins > loginsMax) return failure(request.id, loginOutcome, 'login-failed', '');
       return ok(request, encode(AuthenticateResponse, { header, token: `token ${logins}` }));
     }
-    if (request.kind !== RequestKind.write) return ok(request);
+    // Each response begins with its header, so this is also an empty answer to any read.
+    if (request.kind !== RequestKind.write) return ok(request, encode(PutResponse, { header }));
     writes.push(request);
     if (request.caller?.token === 'token 1')
       return failure(request.id, outcome, 'login-expired', '');
@@ -74,6 +79,21 @@ test('a write that may have happened is not called refused if the new login fail
   await expect(relevo.put('a', '1')).rejects.toMatchObject({
     outcome: 'unknown',
     requestId: '7:1',
+  });
+  await relevo.close();
+});
+
+test('a refused write does not become unknown because the new login is', async () => {
+  const { relevo } = await connect(Outcome.refused, 1, Outcome.unknown);
+  await expect(relevo.put('a', '1')).rejects.toMatchObject({ outcome: 'not-done' });
+  await relevo.close();
+});
+
+test('a step of `auth.enable` that is not done leaves the outcome of the whole unknown', async () => {
+  const { relevo } = await connect(Outcome.refused, 1, Outcome.notDone);
+  await expect(relevo.auth.enable('pw')).rejects.toMatchObject({
+    outcome: 'unknown',
+    advice: 'some steps may have happened: enable authentication again',
   });
   await relevo.close();
 });

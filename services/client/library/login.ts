@@ -6,7 +6,7 @@ import { ANONYMOUS } from '#core/envelope/frames.js';
 import { callMethod } from './call-method.js';
 import type { Calls, CallSettings, UserLogin } from './calls.js';
 import type { RequestId } from '../session/session-types.js';
-import { hasCode, RelevoError } from './error.js';
+import { asNotDone, hasCode, RelevoError } from './error.js';
 import { FirstLogin } from './first-login.js';
 import { parseRequestId } from './results.js';
 import type { User } from './types.js';
@@ -74,7 +74,7 @@ export class Login implements UserLogin {
         if (this.token !== token) continue;
         await this.renew().catch((failure: unknown) => {
           // A failed login must not hide that the write may have happened.
-          throw mayBeApplied ? error : failure;
+          throw mayBeApplied ? error : asNotDone(failure, 'the client could not log in');
         });
       }
     }

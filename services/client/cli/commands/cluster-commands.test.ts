@@ -397,6 +397,19 @@ describe('rolling', () => {
     expect(out.includes('transferred')).toBe(leader === 6787);
   });
 
+  test('does not say that nothing was changed if the cluster fails during its steps', async () => {
+    const ada = view(6787, 'ada', NodeRole.NODE_ROLE_LEADER, 12);
+    const alone = { ...ada, state: ada.state && { ...ada.state, voters: 1 } };
+    world.cluster = { ...threeNodes(), nodes: [alone] };
+    world.transfer = () =>
+      Promise.reject(new RelevoError('no-leader', 'not-done', 'no leader; nothing happened'));
+
+    expect(await world.run('rolling', '--run', 'true')).toMatchObject({
+      exit: 4,
+      err: 'relevo: no leader; the earlier steps are done: another run repeats them\n',
+    });
+  });
+
   test('R50 stops before the leader if it keeps the leadership', async () => {
     const ada = view(6787, 'ada', NodeRole.NODE_ROLE_LEADER, 12);
     const alone = { ...ada, state: ada.state && { ...ada.state, voters: 1 } };

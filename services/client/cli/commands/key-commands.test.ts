@@ -213,6 +213,17 @@ describe('exit codes and messages', () => {
     expect(err).toContain('Nothing was changed');
   });
 
+  test('a retry that reaches no cluster does not say that nothing was changed', async () => {
+    world.node.down = true;
+
+    const { err } = await withSteppedClock(() =>
+      world.run('--timeout', '50ms', '--request-id', '7:1', 'set', 'k', 'v'),
+    );
+
+    expect(err).toContain('request id');
+    expect(err).not.toMatch(/nothing (happened|was changed)/i);
+  });
+
   test('a later error in a script does not hide an unknown outcome', async () => {
     world.node.mute = true;
     world.input = Buffer.from('set k v\nnonsense\n');

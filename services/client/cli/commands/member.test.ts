@@ -183,6 +183,16 @@ describe('replace', () => {
     expect(out).toContain('2\tbob\tvoter\t10.0.0.2:2379\n');
   });
 
+  test('does not say that nothing was changed after it has removed the node', async () => {
+    const outage = new RelevoError('no-leader', 'not-done', 'no leader; nothing happened');
+    world.changeMember = ({ action, id }) =>
+      action === 'remove' ? Promise.resolve(id) : Promise.reject(outage);
+    expect(await world.run('member', 'replace', 'bob')).toMatchObject({
+      exit: 4,
+      err: 'bob: removed\nrelevo: no leader; the earlier steps are done: continue with `relevo member replace 2`\n',
+    });
+  });
+
   test('continues where an interrupted run has stopped', async () => {
     members = [member(1, 'ada'), member(3, 'cy')];
     await world.run('member', 'replace', '2');

@@ -7,7 +7,13 @@ import type { Member, MemberList } from '#proto/generated/relevo/v1/admin.js';
 import { shellQuote } from '#core/text/shell-quote.js';
 import { RelevoError, type MemberChange } from '../../index.js';
 import type { Invocation } from '../invocation.js';
-import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
+import {
+  asPartlyDone,
+  ExitCode,
+  Interrupted,
+  PreconditionFailed,
+  UsageError,
+} from '../exit-code.js';
 import { joinInstructions, resolveNewMember } from '../cluster/new-member.js';
 import { parseDurationMs } from '../option-values.js';
 import { AdminRefused, withNodeNames } from '../cluster/status-client.js';
@@ -164,17 +170,20 @@ async function replace(
   const isId = Number.isInteger(Number(node)) && Number(node) >= 1;
   const id = found === undefined && isId ? Number(node) : findMember(before, node).id;
   const address = found?.address ?? '';
-  if (found !== undefined && !found.learner) {
+  if (found?.learner === true) return promoteMember(invocation, id, waitMs);
+  if (found !== undefined) {
     await changeMember(invocation, before, { action: 'remove', id });
     invocation.print.note(`${nameOf(before, id)}: removed`);
   }
-  if (found === undefined || !found.learner) {
+  try {
     await changeMember(invocation, before, { action: 'add', id, address, name: found?.name ?? '' });
     invocation.print.note(
       `${nameOf(before, id)}: added again, as a learner; if it does not run yet, start it with its empty disk`,
     );
+    return await promoteMember(invocation, id, waitMs);
+  } catch (error) {
+    throw asPartlyDone(error, `continue with \`${invocation.cli.command} member replace ${id}\``);
   }
-  return promoteMember(invocation, id, waitMs);
 }
 
 /**

@@ -7,7 +7,13 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import { healthText } from '#runtime/rpc/admin/admin.js';
 import { ANY_NODE, type Invocation } from '../invocation.js';
-import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
+import {
+  asPartlyDone,
+  ExitCode,
+  Interrupted,
+  PreconditionFailed,
+  UsageError,
+} from '../exit-code.js';
 import { parseDurationMs, parseWholeNumber } from '../option-values.js';
 import type { Command } from '../command.js';
 
@@ -57,11 +63,15 @@ export const rolling: Command<[], RollingOptions> = {
     // An unsafe name or host is refused before the first node is changed.
     for (const node of states) expandTemplate(options.run, node);
     const finishedIds = new Set<number>();
-    for (;;) {
-      const node = await chooseNextNode(invocation, finishedIds);
-      if (node === null) break;
-      await restartNode(invocation, node, options);
-      finishedIds.add(node.nodeId);
+    try {
+      for (;;) {
+        const node = await chooseNextNode(invocation, finishedIds);
+        if (node === null) break;
+        await restartNode(invocation, node, options);
+        finishedIds.add(node.nodeId);
+      }
+    } catch (error) {
+      throw asPartlyDone(error, 'another run repeats them');
     }
     invocation.print.line(`done: ${finishedIds.size} nodes, and all are healthy`);
     return ExitCode.ok;

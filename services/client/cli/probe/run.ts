@@ -33,8 +33,7 @@ const ROUTINE_PROBLEMS: ReadonlySet<string> = new Set([
 ]);
 
 /** The part of an error message that tells a caller its outcome, and how to repeat the request. */
-const RETRY_ADVICE =
-  /; (?:nothing happened|it may have happened|it was sent and may have happened):[^.]*/;
+const RETRY_ADVICE = /; (?:nothing happened|[a-z ]+ may have happened):[^.]*/;
 
 export interface ProbeOptions {
   /** The prefix of all keys of this run. It ends with `/`. */

@@ -167,7 +167,9 @@ function reportIncomplete(
     print.note(`relevo: did not write ${keys}: ${reason}`);
   }
   const error = errors.find(({ outcome }) => outcome === 'unknown') ?? errors[0];
-  if (error !== undefined && !signal.aborted) print.note(`relevo: ${error.message}`);
+  // Advice on a retry concerns one transaction, and not the whole plan.
+  const text = error?.outcome === 'refused' ? error.message : error?.reason;
+  if (text !== undefined && !signal.aborted) print.note(`relevo: ${text}`);
   const bound = error?.outcome === 'unknown' ? 'at least ' : '';
   print.note(`Wrote ${bound}${written} of ${formatKeyCount(planned)}. Continue with: ${resume}`);
   if (signal.aborted) return ExitCode.interrupted;

@@ -23,8 +23,3 @@ export function restateAsUnknown({ code, message }: { code: string; message: str
       : 'repeat it only under its request id';
   return `${reasonOf(message).replace(/\.$/, '')}; an earlier attempt may have happened: ${remedy}`;
 }
-
-/** Returns the message for a request with an unknown outcome that changes nothing for its caller. */
-export function restateAsNotDone(message: string): string {
-  return `${reasonOf(message)}; nothing happened: try again`;
-}

@@ -85,8 +85,9 @@ export function describeGivingUp(
   reason: string,
   connectionStatus: string,
 ): string {
+  const remedy = call.isUnsafeToRetry ? 'read the keys first' : 'repeat it under its request id';
   return outcomeWithoutReply(call) === 'unknown'
-    ? `${reason}; it was sent and may have happened: repeat it under its request id. ${connectionStatus}`
+    ? `${reason}; it was sent and may have happened: ${remedy}. ${connectionStatus}`
     : `${reason}; nothing happened: try again. ${connectionStatus}`;
 }
 

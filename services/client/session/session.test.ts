@@ -141,6 +141,25 @@ describe('the session', () => {
     });
   });
 
+  test('a write without a request id gets no advice to repeat it', () => {
+    const bench = new Bench().open();
+    bench.write(1, 100, ONCE);
+    bench.handle({ type: 'cancel', callId: 1 });
+    expect(bench.settled.get(1)).toHaveProperty(
+      'message',
+      expect.stringContaining('may have happened: read the keys first'),
+    );
+  });
+
+  test('a write that a failover cuts off does not get the advice for another call', () => {
+    const bench = new Bench({ endpoints: 2 }).open();
+    bench.read(1);
+    const [read] = bench.take();
+    bench.write(2, 0, ONCE);
+    bench.reply(read, { outcome: Outcome.notDone, code: 'stopping', message: 'why; try again' });
+    expect(bench.settled.get(2)).toMatchObject({ outcome: 'unknown', message: 'why' });
+  });
+
   test('if a node has no leader, opening it is retried after a backoff', () => {
     const bench = new Bench();
     bench.write(1);

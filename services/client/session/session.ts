@@ -7,7 +7,7 @@
  * So an acknowledged write happens exactly once, and any other write at most once. Long answers resume after their last
  * message.
  */
-import { restateAsUnknown } from '#core/api/messages.js';
+import { reasonOf, restateAsUnknown } from '#core/api/messages.js';
 import {
   emptyRequest,
   hidesEarlierAttempt,
@@ -510,7 +510,8 @@ export class ClientSession {
     const pauseMs = reply.code === 'stopping' ? 0 : this.#config.retryMsMin;
     const earlier = this.#pendingFailover;
     this.#pendingFailover = {
-      reason: reply.message,
+      // Other calls quote this text, and their outcomes may differ.
+      reason: reasonOf(reply.message),
       pauseMs,
       dueAt: earlier?.dueAt ?? now + BOUND_PEER_GRACE_MS,
     };

@@ -244,7 +244,7 @@ export class Replies {
   /** Answers a write that may or may not take effect, and logs the write. `reason` is the start of the message. */
   unknown(to: Origin, reason: string): void {
     const code = 'leader-changed';
-    const message = `${reason} The write may or may not have happened; a retry with the same session and sequence is applied at most once.`;
+    const message = `${reason.replace(/\.$/, '')}; the write may have happened: a retry with the same session and sequence is applied at most once.`;
     this.events.onFailedWrite('unknown', to, code);
     this.#fail(to, Outcome.unknown, code, message);
   }

@@ -5,6 +5,7 @@
  * election queue. It returns to the queue if its node fails, or rejects it as "not the leader". It ends with the reply
  * of a node, or with a timeout. Times are milliseconds on the router's clock.
  */
+import { restateAsUnknown } from '#core/api/messages.js';
 import {
   hidesEarlierAttempt,
   Outcome,
@@ -352,7 +353,10 @@ export class Dispatcher {
     if (reply.evidence !== undefined) this.counters.parallelReads += 1;
     else if (isOk && pending.type === 'read') this.counters.readIndexReads += 1;
     const result = copyWithId(reply, pending.request.id);
-    if (!isOk && this.#isOutcomeUnknown(pending, reply)) result.outcome = Outcome.unknown;
+    if (!isOk && this.#isOutcomeUnknown(pending, reply)) {
+      result.outcome = Outcome.unknown;
+      result.message = restateAsUnknown(reply);
+    }
     this.#clients.settle(pending, result, now, node);
   }
 

@@ -216,6 +216,20 @@ describe('failover', () => {
     expect(bench.takeAnswers(CLIENT)[0]?.message).toContain('cannot lead: it waits for cy');
   });
 
+  test('after a lost attempt, the error of a node does not advise a new write', () => {
+    const bench = threeNodes();
+    bench.request(CLIENT, write(1));
+    bench.handle({ type: 'node-lost', node: 1 });
+    bench.state(2, { role: NodeRole.leader, term: 2, leader: 2 });
+    const [sent] = bench.takeSent(2);
+    const error = { outcome: Outcome.notDone, code: 'overloaded', message: 'busy; try again' };
+    bench.handle({ type: 'node-replies', node: 2, replies: [reply(sent?.id ?? 0, error)] });
+    expect(bench.takeAnswers(CLIENT)[0]).toMatchObject({
+      outcome: Outcome.unknown,
+      message: 'busy; an earlier attempt may have happened: repeat it only under its request id',
+    });
+  });
+
   test('an error reaches the client if a retry at another node cannot help', () => {
     const bench = threeNodes();
     for (const node of [2, 3]) bench.handle({ type: 'node-lost', node });

@@ -36,7 +36,7 @@ const FORGOTTEN = failure(
   0,
   Outcome.unknown,
   'answer-forgotten',
-  'this proxy has no answer to the write, which may have happened; read the keys before you write again',
+  'this proxy has no answer to the write; it may have happened: read the keys before you write again',
 );
 const NUMBER_TAKEN = failure(
   0,

@@ -29,11 +29,18 @@ test('"not done" is unknown for a write with a request id, because an earlier ca
     { inProxySession: undefined, session: 42, sequence: 7 },
   ]);
   upstream.receive(
-    sent.map(({ id }) => reply(id, { outcome: Outcome.notDone, code: 'no-leader' })),
+    sent.map(({ id }) =>
+      reply(id, { outcome: Outcome.notDone, code: 'no-leader', message: 'why; try again' }),
+    ),
   );
   expect(await Promise.allSettled(writes)).toMatchObject([
-    { reason: { outcome: 'not-done' } },
-    { reason: { outcome: 'unknown' } },
+    { reason: { outcome: 'not-done', advice: 'try again' } },
+    {
+      reason: {
+        outcome: 'unknown',
+        advice: 'an earlier attempt may have happened: repeat it only under its request id',
+      },
+    },
   ]);
 });
 

@@ -7,6 +7,7 @@
  * once.
  */
 import process from 'node:process';
+import { restateAsUnknown } from '#core/api/messages.js';
 import { METHODS, type Method, type Route } from '#core/api/methods.js';
 import {
   emptyRequest,
@@ -220,8 +221,9 @@ function mayRepeatAppliedWrite(frame: Request, reply: Reply): boolean {
 }
 
 function toError({ code, outcome, message }: Reply, isUnknown = false): RelevoError {
+  if (isUnknown) return new RelevoError(code, 'unknown', restateAsUnknown({ code, message }));
   const name = outcomeName(outcome);
-  return new RelevoError(code, isUnknown || name === 'ok' ? 'unknown' : name, message);
+  return new RelevoError(code, name === 'ok' ? 'unknown' : name, message);
 }
 
 function toWatchEvents(listener: Parameters<Cluster['watch']>[2]): (reply: Reply) => void {

@@ -55,7 +55,7 @@ export function createNodeHandlers(
 /** A session whose id nobody knows simply expires, so an unknown outcome counts as "not done". */
 function failAsNotDone(error: unknown): never {
   if (!(error instanceof RelevoError) || error.outcome !== 'unknown') throw error;
-  throw new RelevoError(error.code, 'not-done', error.message);
+  throw new RelevoError(error.code, 'not-done', `${error.reason}; nothing happened: try again`);
 }
 
 /** Streams the parts of a range as they arrive. As in etcd, only the last message has a header, `more` and `count`. */

@@ -4,6 +4,7 @@ import type { EncodedRequest, NewCall } from '#services/client/session/session-t
 import { checkEqual } from '#core/invariants/checks.js';
 import { requestOf } from './actions.js';
 import { ClientSession, SESSION_DEFAULTS } from '../state-machines.js';
+import { checkFailureMessage } from '../invariants/failure-messages.js';
 import { checkUnanswered } from '../invariants/unanswered.js';
 import type { Stream } from '../network.js';
 import type { Action } from '../oracle/history.js';
@@ -96,6 +97,7 @@ export abstract class ClientProcess extends Process {
           this.message(callId, number, payload);
         },
         settle: (callId, settlement) => {
+          checkFailureMessage(settlement);
           const onSettled = this.probes.get(callId);
           if (onSettled === undefined) this.settle(callId, settlement);
           else onSettled(settlement);

@@ -36,6 +36,18 @@ export const PROXY_EDITS: readonly Edit[] = [
     course: COURSES.watches,
   },
   {
+    name: 'a client keeps the advice of a reply whose outcome it changes',
+    file: 'services/client/session/session.ts',
+    right: 'becameUnknown ? restateAsUnknown(reply) : reply.message',
+    wrong: 'reply.message',
+    symptom: 'a message agrees with its outcome',
+    course: {
+      nodes: 3,
+      kinds: ['crash-all', 'break-streams'],
+      fixed: { callTimeoutMs: 500, faultsMs: 8_000 },
+    },
+  },
+  {
     name: 'a client awaits a write that has its answer',
     file: 'services/client/session/session.ts',
     right: 'this.#writeSession.release(call, /* succeeded */ true);',

@@ -244,11 +244,8 @@ export function* evaluateCompare(
   asOf: number,
 ): Steps<boolean> {
   const { counter } = keyspace;
-  if (compare.end === null) {
-    const pair = keyspace.getAsOf(compare.key, asOf);
-    counter.total += 1 + unitsOf(compare.key.length);
-    return pair === undefined ? matchesMissingKey(compare) : matchesPair(compare, pair, counter);
-  }
+  if (compare.end === null)
+    return matchesKey(compare, keyspace.getAsOf(compare.key, asOf), counter);
   // A seek in an empty range is work too.
   counter.total++;
   let walk = keyspace.iterate(compare.key, exclusiveEnd(compare), asOf === NEWEST);
@@ -264,6 +261,16 @@ export function* evaluateCompare(
     walk = keyspace.iterate(resumeKey, exclusiveEnd(compare), asOf === NEWEST);
   }
   return isFound || matchesMissingKey(compare);
+}
+
+/** Evaluates the compare of a single key. `pair` is undefined if the key is missing. */
+export function matchesKey(
+  compare: Compare,
+  pair: StoredPair | undefined,
+  counter: WorkCounter,
+): boolean {
+  counter.total += 1 + unitsOf(compare.key.length);
+  return pair === undefined ? matchesMissingKey(compare) : matchesPair(compare, pair, counter);
 }
 
 /** For a missing key, all numbers count as 0. A comparison with its value always fails. */

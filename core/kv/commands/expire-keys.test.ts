@@ -15,7 +15,7 @@ import { encodeLease, parseJsonLine, parseStateLine } from '../snapshot/state-li
 import { Driver, EVERYTHING, leaseKeys, put, range, remove, storeFrom } from '../testing/driver.js';
 import { fromBytes, toBytes } from '../text/conversions.js';
 import { KeyListing } from '../text/key-listing.js';
-import type { RangeResult } from '../types.js';
+import type { Compare, RangeResult } from '../types.js';
 import type { ExpireKeys } from './command.js';
 
 /** 2027-01-15T08:00:00.000Z. The other times in this file count from here, in ms. */
@@ -38,6 +38,15 @@ const write = (operation: WriteOperation, at = 0) =>
 
 const modify = (key: string, fields: Partial<Modify>, at = 0) =>
   write({ kind: 'modify', key, value: null, ttlMs: 0, lease: 0, compares: [], ...fields }, at);
+
+const isMissing = (key: string): Compare => ({
+  key,
+  end: null,
+  target: 'mod',
+  result: 'equal',
+  number: 0,
+});
+const exists = (key: string): Compare => ({ ...isMissing(key), result: 'greater' });
 
 const expiry = (at: number, keysMax = 1_000, bytesMax = 1e6): ExpireKeys => ({
   kind: 'expire-keys',
@@ -65,6 +74,8 @@ test('the store agrees with a map of deadlines, whatever the clock does', () => 
       'set',
       'add',
       'renew',
+      'claim',
+      'change',
       'put',
       'keep',
       'delete',
@@ -117,11 +128,19 @@ function changeKey(
       return;
     case 'add':
       modify(key, { add: 1, ttlMs }, at);
-      if (old === undefined || old === Infinity) model.set(key, at + ttlMs);
+      if (old === undefined || old <= at || old === Infinity) model.set(key, at + ttlMs);
       return;
     case 'renew':
       modify(key, { ttlMs }, at);
       if (old !== undefined && old > at) model.set(key, at + ttlMs);
+      return;
+    case 'claim':
+      modify(key, { value: '4', ttlMs, compares: [isMissing(key)] }, at);
+      if (old === undefined || old <= at) model.set(key, at + ttlMs);
+      return;
+    case 'change':
+      modify(key, { value: '5', compares: [exists(key)] }, at);
+      if (old !== undefined && old <= at) model.delete(key);
       return;
     case 'put':
       write(put(key, '2'));
@@ -169,6 +188,58 @@ test.each([
   [{ ttl: 9e9, ttlMs: 1 }, { code: 'lease-ttl-too-large' }],
 ])('the request %j gives %j', (request, parsed) => {
   expect(parse(METHODS.Modify, { key: 'a', ...request })).toMatchObject(parsed);
+});
+
+describe('a due key that waits for its deletion', () => {
+  const CHANGE = { value: '6', ttlMs: 600, compares: [exists('a')] };
+  beforeEach(() => void modify('a', { value: '5', ttlMs: 10 }));
+
+  test.each([
+    [{ add: 1, ttlMs: 600 }, 610],
+    [{ add: 1 }, Infinity],
+    [{ value: '1', compares: [isMissing('a')], ttlMs: 600 }, 610],
+    [{ value: '1', compares: [isMissing('a')] }, Infinity],
+  ])('is missing for %j', (fields, deadline) => {
+    expect(modify('a', fields, 10)).toMatchObject({ failedCompare: null, revision: 3 });
+    expect(driver.pairs()).toEqual(['a=1']);
+    expect(deadlines()).toEqual({ a: deadline });
+  });
+
+  test('is deleted by a failed comparison, and the retry of that write changes nothing', () => {
+    driver.apply({ kind: 'open-session', session: 7 });
+    const operation: Modify = { kind: 'modify', key: 'a', lease: 0, ...CHANGE };
+    const send = (at: number) =>
+      driver.apply({
+        kind: 'write',
+        session: 7,
+        sequence: 1,
+        lowestAwaited: 0,
+        operation,
+        timeMs: START_MS + at,
+      });
+    const first = send(10);
+    expect(first).toMatchObject({ failedCompare: 0, revision: 3 });
+    expect(deadlines()).toEqual({});
+
+    modify('a', { value: '', ttlMs: 10 }, 10);
+    expect(send(20)).toEqual(first);
+    expect(deadlines()).toEqual({ a: 20 });
+  });
+
+  test('can be deleted in a full store, but not replaced', () => {
+    driver.apply({ kind: 'member', node: 1, storeId: 's', name: 'ada', address: '', capacity: 1 });
+    expect(modify('a', { add: 1 }, 10)).toMatchObject({ code: 'no-space' });
+    expect(deadlines()).toEqual({ a: 10 });
+    expect(modify('a', CHANGE, 10)).toMatchObject({ failedCompare: 0 });
+    expect(deadlines()).toEqual({});
+  });
+
+  test('stays after a write of another key, which needs only the right to read it', () => {
+    expect(modify('b', { value: '', compares: [isMissing('a')] }, 10)).toMatchObject({
+      failedCompare: 0,
+    });
+    expect(deadlines()).toEqual({ a: 10 });
+  });
 });
 
 describe('a deadline', () => {

@@ -4,10 +4,12 @@
  * `definition.ts` explains the parts of an operation.
  *
  * The key's deadline is the time of the entry plus the time to live. See docs/decisions.md#counters-and-times-to-live.
+ * A due key may wait for its deletion, above all after a stop of the cluster. This write must not revive it,
+ * so its own key counts as missing if it is due at the time of the entry.
  */
 import type { ModifyRequest } from '#proto/generated/messages.js';
 import { deadlineOf, encodeDeadline } from '../../api/reserved.js';
-import { checkPut, evaluateCompare, putKey } from '../execution.js';
+import { checkPut, evaluateCompare, Execution, matchesKey, putKey } from '../execution.js';
 import { NEWEST } from '../data/keyspace.js';
 import { noKeyToKeep, refused } from '../refusal.js';
 import { checkQuota, type State } from '../state.js';
@@ -18,6 +20,7 @@ import {
   type ByteString,
   type Compare,
   type LeaseId,
+  type Pair,
   type Put,
   type Refused,
 } from '../types.js';
@@ -80,13 +83,31 @@ export const modify: WriteDefinition<Modify, ModifyResult, 'Modify'> = {
   },
 
   *execute(operation, state, { timeMs }) {
-    const { keyspace } = state;
-    for (const [at, compare] of operation.compares.entries()) {
+    const { key, value, ttlMs, compares } = operation;
+    const { keyspace, rules } = state;
+    // A put with a time to live is frequent, and needs nothing of the old pair.
+    const isPlainPut = value !== null && ttlMs > 0 && compares.length === 0;
+    const stored = isPlainPut ? undefined : keyspace.get(key);
+    const isDue = stored !== undefined && rules.isDue(deadlineOf(stored.lease), timeMs);
+    const current = isDue ? undefined : stored;
+
+    for (const [at, compare] of compares.entries()) {
       if (keyspace.counter.left <= 0) yield;
-      if (!(yield* evaluateCompare(compare, keyspace, NEWEST)))
-        return { kind: 'modify', revision: keyspace.revision, failedCompare: at, sum: 0 };
+      const holds =
+        compare.key === key
+          ? matchesKey(compare, current, keyspace.counter)
+          : yield* evaluateCompare(compare, keyspace, NEWEST);
+      if (holds) continue;
+
+      // Reads still see a due key. Without this deletion, `update` would read it again, and fail at each attempt.
+      if (isDue) {
+        const execution = new Execution(state);
+        yield* execution.deleteKeys([key]);
+        execution.end();
+      }
+      return { kind: 'modify', revision: keyspace.revision, failedCompare: at, sum: 0 };
     }
-    return write(operation, state, timeMs);
+    return write(operation, current, state, timeMs);
   },
   remember: ({ revision, failedCompare, sum }) =>
     failedCompare === null
@@ -133,21 +154,19 @@ function parseModify(request: ModifyRequest, limits: RequestLimits): Modify | Re
   return { kind: 'modify', key, value, ...(add !== undefined && { add }), ttlMs, lease, compares };
 }
 
-/** All refusals come before the first change. */
+/** All refusals come before the first change. `current` is undefined if the key is missing or due. */
 function write(
   { key, value, add, ttlMs, lease }: Modify,
+  current: Pair | undefined,
   state: State,
   timeMs: number,
 ): ModifyResult | Refused {
-  const { keyspace, rules } = state;
-  // A put with a time to live is frequent, and keeps nothing of the old pair.
-  const current = value !== null && ttlMs > 0 ? undefined : keyspace.get(key);
+  const { keyspace } = state;
   const sum = add === undefined ? 0 : addToCounter(key, current?.value, add);
   if (typeof sum !== 'number') return sum;
   const newValue = add === undefined ? value : String(sum);
   const oldLease = current?.lease ?? NO_LEASE;
-  // A due key may wait for its deletion, above all after a stop of the cluster. A renewal must not revive it.
-  if (newValue === null && rules.isDue(deadlineOf(oldLease), timeMs)) return noKeyToKeep(key);
+  if (newValue === null && current === undefined) return noKeyToKeep(key);
   const put: Put = {
     kind: 'put',
     key,

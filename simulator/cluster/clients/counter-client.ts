@@ -1,6 +1,6 @@
 /**
  * A client with a counter that may expire. Nobody else writes its key, so it knows each answer in advance:
- * an increment adds exactly one, and the key is there until its time to live has passed.
+ * an increment adds exactly one, and the key is there until its time to live has passed, and no longer.
  * After an unknown outcome, it takes a new key.
  */
 import { decode } from '#core/protobuf/index.js';
@@ -32,6 +32,8 @@ export class CounterClient extends ClientProcess {
   private count = 0;
   /** With correct clocks, the key must exist until this time. It is Infinity without a time to live. */
   private aliveUntil = Infinity;
+  /** With correct clocks, a call that is sent after this time must not find the key. */
+  private goneAfter = Infinity;
   private pending: Call | null = null;
 
   get busy(): boolean {
@@ -40,6 +42,11 @@ export class CounterClient extends ClientProcess {
 
   private get key(): string {
     return `leased-${this.name}-${this.keyNumber}`;
+  }
+
+  /** One clock may have been behind at the write, and another one ahead now, or the reverse. */
+  private get clockSpreadMs(): number {
+    return 2 * (this.world.plan.wallClockErrorMsMax ?? 0);
   }
 
   protected override boot(): void {
@@ -70,11 +77,11 @@ export class CounterClient extends ClientProcess {
     if (settlement.outcome === 'ok') this.check(call, decode(ModifyResponse, settlement.payload));
     else if (settlement.code === 'key-not-found') {
       this.expired();
-      // The key is due, but may still wait for its deletion.
-      this.keyNumber += 1;
+      // The key is due, but may still wait for its deletion. By another wrong clock, it could be alive again.
+      if (this.clockSpreadMs > 0) this.keyNumber += 1;
     } else if (settlement.outcome === 'unknown') {
       this.keyNumber += 1;
-      [this.count, this.aliveUntil] = [0, Infinity];
+      this.forgetCounter();
     }
     this.wait();
   }
@@ -82,27 +89,41 @@ export class CounterClient extends ClientProcess {
   private check({ kind, ttlMs, sentAt }: Call, { succeeded, sum }: ModifyResponse): void {
     if (!succeeded || (kind === 'increment' && sum === 1 && this.count > 0)) this.expired();
     if (!succeeded) return;
+
+    const lateMs = sentAt - this.goneAfter - this.clockSpreadMs;
+    if (kind !== 'put' && lateMs > 0)
+      throw new PropertyBroken(
+        'counter',
+        `${this.key} was revived ${lateMs.toFixed(1)} ms after its time`,
+      );
+
     if (kind !== 'renew') this.count += 1;
     if (kind === 'increment' && sum !== this.count)
       throw new PropertyBroken(
         'counter',
         `an increment of ${this.key} gave ${sum}, and not ${this.count}`,
       );
-    if (ttlMs > 0 && (kind !== 'increment' || this.aliveUntil === Infinity))
+    if (ttlMs > 0 && (kind !== 'increment' || this.aliveUntil === Infinity)) {
       this.aliveUntil = Math.floor(sentAt) + ttlMs;
+      this.goneAfter = Math.ceil(this.world.now) + ttlMs;
+    }
   }
 
   private expired(): void {
-    // One clock may have been behind at the write, and another one ahead now.
-    const { wallClockErrorMsMax = 0 } = this.world.plan;
-    const earlyMs = this.aliveUntil - this.world.now - 2 * wallClockErrorMsMax;
+    const earlyMs = this.aliveUntil - this.world.now - this.clockSpreadMs;
     if (earlyMs > 0)
       throw new PropertyBroken(
         'counter',
         `${this.key} is gone or changed, ${earlyMs.toFixed(1)} ms before its time`,
       );
     this.world.count('counter expired');
-    [this.count, this.aliveUntil] = [0, Infinity];
+    this.forgetCounter();
+  }
+
+  private forgetCounter(): void {
+    this.count = 0;
+    this.aliveUntil = Infinity;
+    this.goneAfter = Infinity;
   }
 
   private wait(): void {

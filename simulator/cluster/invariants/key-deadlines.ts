@@ -1,7 +1,7 @@
 /**
  * A key's deadline is the wall clock of the leader that wrote it, plus its time to live. The key does not end before
- * that time by the clock of the leader that ends it, and it ends soon after. The check reads the clocks of the hosts,
- * and does not trust the times in the entries.
+ * that time by the clock of the leader that ends it, and it ends soon after. No `Modify` builds on a due key.
+ * The check reads the clocks of the hosts, and does not trust the times in the entries.
  */
 import { deadlineOf, isDeadline } from '#core/api/reserved.js';
 import { decodeCommand, NO_LEASE, startOf, type HistoryChange } from '#core/kv/index.js';
@@ -104,14 +104,25 @@ function findProblem(
 ): string | null {
   const command = decodeCommand(text);
   const oldDeadlineMs = deadlineOf(previous?.lease ?? NO_LEASE);
-  if (command.kind === 'expire-keys' && clockMs < oldDeadlineMs)
-    return `${pair.key} has ended ${oldDeadlineMs - clockMs} ms before its deadline`;
+  const wasDue = oldDeadlineMs <= clockMs;
+  const isDeletion = pair.version === 0;
+  if (isDeletion)
+    return wasDue
+      ? null
+      : `${pair.key} has ended ${oldDeadlineMs - clockMs} ms before its deadline`;
+
   if (command.kind !== 'write' || command.operation.kind !== 'modify') return null;
-  const { value, add, ttlMs } = command.operation;
-  if (value === null && add === undefined && oldDeadlineMs <= clockMs)
+  const { value, add, ttlMs, compares } = command.operation;
+  const keepsValue = add === undefined ? value === null : pair.value !== String(add);
+  const hasMatchedValue = compares.some(
+    ({ key, target }) => key === pair.key && target === 'value',
+  );
+  if (wasDue && (keepsValue || hasMatchedValue))
     return `${pair.key} was renewed although it was due`;
-  const keepsTime = ttlMs === 0 || (add !== undefined && oldDeadlineMs < Infinity);
-  const expectedMs = keepsTime ? oldDeadlineMs : clockMs + ttlMs;
+
+  const liveDeadlineMs = wasDue ? Infinity : oldDeadlineMs;
+  const keepsTime = ttlMs === 0 || (add !== undefined && liveDeadlineMs < Infinity);
+  const expectedMs = keepsTime ? liveDeadlineMs : clockMs + ttlMs;
   if (deadlineOf(pair.lease) !== expectedMs)
     return `${pair.key} has the deadline ${deadlineOf(pair.lease)}, and not ${expectedMs}`;
   return null;

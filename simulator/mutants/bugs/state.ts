@@ -146,7 +146,7 @@ export const LEASE_BUGS: readonly Mutant[] = [
     what: 'A key ends two seconds after its deadline.',
     rule: 'kv isDue',
     source: 'etcd-io/etcd #12105',
-    symptom: 'after its deadline',
+    symptom: 'was revived',
     hunt: {
       by: 'simulator',
       rules: worldRules({ state: { isDue: (deadlineMs, timeMs) => deadlineMs + 2_000 <= timeMs } }),

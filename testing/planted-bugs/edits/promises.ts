@@ -19,6 +19,7 @@ const COMPACTIONS = courseOf({
   sliceUnits: 1_000,
 });
 const INQUIRIES = courseOf({ etcdClients: { inquirers: 3 }, sliceUnits: 10, thinkMs: 20 });
+const COUNTERS = courseOf({ counterClients: 12 });
 const LEASES = courseOf({ etcdClients: { inquirers: 1 }, leaseHolders: 4, counterClients: 0 });
 const MEMBERS = courseOf({ etcdClients: { inquirers: 2 }, hasUsers: true, maintainers: 1 });
 
@@ -126,6 +127,30 @@ export const PROMISE_EDITS: readonly Edit[] = [
     wrong: '',
     symptom: 'outlives its lease',
     course: LEASES,
+  },
+  {
+    name: 'an increment counts on from a due key',
+    file: 'core/kv/operations/modify.ts',
+    right: 'isDue ? undefined',
+    wrong: 'isDue && operation.add === undefined ? undefined',
+    symptom: 'although it was due',
+    course: COUNTERS,
+  },
+  {
+    name: 'a comparison sees a due key',
+    file: 'core/kv/operations/modify.ts',
+    right: 'matchesKey(compare, current,',
+    wrong: 'matchesKey(compare, stored,',
+    symptom: 'although it was due',
+    course: COUNTERS,
+  },
+  {
+    name: 'the leader deletes due keys too late',
+    file: 'services/leader/key-expiry.ts',
+    right: 'timeMs: wallClockMs,',
+    wrong: 'timeMs: wallClockMs - 2_000,',
+    symptom: 'after its deadline',
+    course: COUNTERS,
   },
   {
     name: 'a lease has no time left',

@@ -7,8 +7,11 @@ const DAY_MS = 86_400_000;
 /** `relevo certs`, `npm start` and `npm run aws` renew within this time, so they renew each certificate that warns. */
 export const RENEWAL_DAYS = 30;
 
-/** What made a certificate, and so can renew it: `relevo certs`, `npm start`, `npm run aws`, or another authority. */
-export type Maker = 'certs' | 'start' | 'aws' | 'other';
+/**
+ * What made a certificate, and so can renew it: `relevo certs`, `npm start`, `npm run aws`, or another authority.
+ * With `chain`, a renewal does not help, because an intermediate or the root ends first.
+ */
+export type Maker = 'certs' | 'start' | 'aws' | 'other' | 'chain';
 
 export interface Validity {
   readonly startsAt: number;
@@ -76,6 +79,8 @@ export const RENEWAL_ADVICE = {
   start: 'to renew, stop the local cluster, and start it again',
   aws: 'to renew, run `npm run aws -- up` where you made the cluster, with the same --name and --region, if any',
   other: 'to renew, get a new certificate from your authority, and replace the files',
+  chain:
+    'replace the intermediate or root authority that ends first; if Relevo made it, start with `relevo certs DIR --rotate-authority trust`',
 } as const satisfies Record<Maker, string>;
 
 /** A later release may report a maker that this one does not know. */

@@ -3,6 +3,8 @@
  * are separate from those of the clients. Without that proof, a client could use its certificate to act as a node.
  */
 import type { X509Certificate } from 'node:crypto';
+import type { Validity } from '#core/diagnostics/certificate-expiry.js';
+import { readValidity } from './names.js';
 
 type Certificates = readonly X509Certificate[];
 
@@ -54,6 +56,21 @@ function collectChain(certificate: X509Certificate, known: Certificates): X509Ce
     for (const each of known) if (hasSigned(each, issued)) chain.add(each);
   }
   return [...chain];
+}
+
+/**
+ * Returns the validity that ends first, of the certificate and its issuers among `known`. A bundle may still have the
+ * old certificate of a renewed CA, so only the last end of each CA counts.
+ */
+export function readChainValidity(certificate: X509Certificate, known: Certificates): Validity {
+  const own = readValidity(certificate);
+  const issuers = known.filter((each) => hasSigned(each, certificate));
+  const [issuer] = issuers.sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
+  if (issuer === undefined) return own;
+
+  const others = known.filter((each) => !issuers.includes(each));
+  const above = readChainValidity(issuer, others);
+  return above.expiresAt < own.expiresAt ? { ...above, maker: 'chain' } : own;
 }
 
 /**

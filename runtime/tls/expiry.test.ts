@@ -2,9 +2,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { jest } from '@jest/globals';
+import { CertificateDirectory } from './authority/index.js';
 import { readFileValidity, warnDaily } from './index.js';
-import { cluster, DAY_MS, forged, profileIn, writeIssued } from './testing/certificates.js';
-import { fixedIdentity } from './testing/handshake.js';
+import { cluster, DAY_MS, forged, profileIn, TERMS, writeIssued } from './testing/certificates.js';
+import { fixedIdentity, gateOf, handshake } from './testing/handshake.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'relevo-expiry-'));
 beforeAll(() => cluster(directory));
@@ -34,4 +35,19 @@ test('a process warns once a day for all its certificates, also after their end'
 test('a certificate that names no maker is from another authority', async () => {
   writeIssued(join(directory, 'own'), await forged(directory, 'client', {}));
   expect(readFileValidity(join(directory, 'own.pem'))?.maker).toBe('other');
+});
+
+test('after the end of an authority, the warning and the refusal of a client name it', async () => {
+  const old = join(directory, 'old');
+  const terms = { ...TERMS, authorityDays: 1, now: Date.now() - 2 * DAY_MS };
+  await new CertificateDirectory(old, terms).ensure([{ kind: 'proxy', name: 'p1', hosts: [] }]);
+  const profile = profileIn(join(old, 'proxies/p1'), 'server');
+
+  const lines: string[] = [];
+  warnDaily('p1', [fixedIdentity(profile)], (line) => lines.push(line))();
+  expect(lines).toEqual([expect.stringMatching(/has expired.*--rotate-authority trust/)]);
+
+  const { certificate: cert, key } = await forged(old, 'client', {});
+  const { port } = await handshake(gateOf(profile), { cert, key, rejectUnauthorized: false });
+  expect(port).toContain("an authority of the client's certificate has expired");
 });

@@ -11,7 +11,13 @@ import { adviseRenewal, renewalOf, type Validity } from '#core/diagnostics/certi
 import { shellQuote } from '#core/text/shell-quote.js';
 import { ownerProblem } from '../lifecycle/file-owner.js';
 import { toUtf8 } from '../text/encoding.js';
-import { allowsUsage, chainsTo, findOverlap, formatTrustAnchor } from './chains.js';
+import {
+  allowsUsage,
+  chainsTo,
+  findOverlap,
+  formatTrustAnchor,
+  readChainValidity,
+} from './chains.js';
 import { hasServiceUri, readValidity } from './names.js';
 import { protocolOptions, type Protocol } from './protocol.js';
 import { parseRevokedSerials } from './revocation.js';
@@ -54,7 +60,7 @@ export interface Material {
   readonly context: SecureContext;
   /** The serial numbers of revoked certificates. */
   readonly revoked: ReadonlySet<string>;
-  /** When the certificate of this process is valid, or null if the process has no certificate. */
+  /** When the certificate of this process and its chain are valid, or null if the process has no certificate. */
   readonly validity: Validity | null;
   readonly authorities: readonly X509Certificate[];
 }
@@ -99,7 +105,8 @@ export function readMaterial(profile: Profile, now = Date.now()): Material {
       key: key.export({ type: 'pkcs8', format: 'pem' }),
     }),
   };
-  const validity = chain[0] === undefined ? null : readValidity(chain[0]);
+  const validity =
+    chain[0] === undefined ? null : readChainValidity(chain[0], [...chain, ...authorities]);
   return { options, context: createContext(options, files), revoked, validity, authorities };
 }
 
@@ -109,10 +116,10 @@ export function fileHasServiceUri(path: string | null): boolean {
   return own !== undefined && hasServiceUri(own);
 }
 
-/** Returns the validity of the first certificate in the file, or null if the file can't be read. */
+/** Returns the validity of the chain in the file, or null if the file can't be read. */
 export function readFileValidity(path: string | null): Validity | null {
-  const [own] = readCertificates(path, []);
-  return own === undefined ? null : readValidity(own);
+  const [own, ...intermediates] = readCertificates(path, []);
+  return own === undefined ? null : readChainValidity(own, intermediates);
 }
 
 /** Throws TlsProblem if OpenSSL refuses files that passed our checks, for example because a key is too short. */

@@ -10,7 +10,7 @@ import { createServer, type Server, type ServerOptions } from 'node:https';
 import type { RequestListener } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { DetailedPeerCertificate, PeerCertificate, TlsOptions, TLSSocket } from 'node:tls';
-import { adviseRenewal, renewalOf } from '#core/diagnostics/certificate-expiry.js';
+import { adviseRenewal, RENEWAL_ADVICE, renewalOf } from '#core/diagnostics/certificate-expiry.js';
 import { chainsTo, formatSubject, isRoot } from './chains.js';
 import { readMaterial, type IdentityFiles, type Material, type Profile } from './files.js';
 import { readValidity } from './names.js';
@@ -220,6 +220,8 @@ function explainVerifyError(
 ): string {
   switch (code) {
     case 'CERT_HAS_EXPIRED': {
+      if (Date.now() < Date.parse(validTo))
+        return `an authority of the client's certificate has expired; ${RENEWAL_ADVICE.chain}`;
       const advice = adviseRenewal(renewalOf(readValidity(new X509Certificate(raw))));
       return `the certificate of the client expired on ${validTo}; ${advice}`;
     }

@@ -4,7 +4,7 @@ import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:cry
 import { mkdirSync, renameSync, symlinkSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
 import { translateCipherSuites, proxyProfiles, TlsIdentity, type TlsSettings } from './index.js';
-import { NO_TLS } from './testing/certificates.js';
+import { DAY_MS, NO_TLS } from './testing/certificates.js';
 import { fixedIdentity, gateOf, handshake } from './testing/handshake.js';
 import { hasOpenssl, LOOPBACK, OpensslFolder } from './testing/openssl.js';
 import { needs } from '#testing/jest/needs.js';
@@ -268,5 +268,30 @@ needs('OpenSSL 3', hasOpenssl())("an operator's certificates", () => {
     });
     renewed.close();
     expect(renewed.material.options.cert).toBe(files.read('rsa.crt'));
+  });
+});
+
+needs('OpenSSL 3', hasOpenssl())('a certificate ends with its chain', () => {
+  test.each([
+    ['the certificate', [90], 80, 20, 'other'],
+    ['the intermediate', [90], 20, 80, 'chain'],
+    ['the root', [20], 90, 80, 'chain'],
+    ['the old certificate of a renewed root', [5, 90], 80, 20, 'other'],
+  ])('if %s ends first', (_, rootDays, middleDays, ownDays, maker) => {
+    const key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
+    for (const days of rootDays)
+      files.issue(`top${days}`, { subject: '/CN=top', isAuthority: true, key, days });
+    files.issue('unrelated', { isAuthority: true, days: 1 });
+    files.issue('issuer', { by: `top${rootDays[0]}`, isAuthority: true, days: middleDays });
+    files.issue('own', { by: 'issuer', days: ownDays });
+
+    const profile = profileOf({
+      certFile: files.path('own.crt'),
+      keyFile: files.path('own.key'),
+      trustedCaFile: files.bundle('unrelated', ...rootDays.map((days) => `top${days}`)),
+    });
+    const { validity } = fixedIdentity(profile).material;
+    expect(validity?.maker).toBe(maker);
+    expect(validity && (validity.expiresAt - validity.startsAt) / DAY_MS).toBeCloseTo(20);
   });
 });

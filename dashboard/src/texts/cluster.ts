@@ -37,6 +37,10 @@ export const CLUSTER_TEXTS = {
     'para renovarlos, ejecute `npm run aws -- up` donde creó el clúster, con los mismos --name y --region, si los usó',
     'pour les renouveler, lancez `npm run aws -- up` là où vous avez créé le cluster, avec les mêmes --name et --region, le cas échéant',
   ],
+  [RENEWAL_ADVICE.chain]: [
+    'reemplace la autoridad intermedia o raíz que caduca primero; si la creó Relevo, empiece con `relevo certs DIR --rotate-authority trust`',
+    'remplacez l’autorité intermédiaire ou racine qui expire en premier ; si Relevo l’a créée, commencez par `relevo certs DIR --rotate-authority trust`',
+  ],
   [RENEWAL_ADVICE.other]: [
     'para renovarlos, pida otros a su autoridad de certificación y reemplace los archivos',
     'pour les renouveler, demandez-en de nouveaux à votre autorité, et remplacez les fichiers',

@@ -15,6 +15,8 @@ export interface Request {
   /** The extended key usages. Default: none. */
   readonly usage?: string;
   readonly isAuthority?: boolean;
+  /** Default: 30. */
+  readonly days?: number;
   /** Default: a new one for ECDSA. */
   readonly key?: KeyObject;
 }
@@ -34,11 +36,11 @@ export class OpensslFolder {
 
   /** The file of the certificate also gets the intermediates above it. */
   issue(name: string, request: Request = {}): void {
-    const { by, subject = `/CN=${name}`, names, usage, isAuthority = false } = request;
+    const { by, subject = `/CN=${name}`, names, usage, isAuthority = false, days = 30 } = request;
     const { key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey } = request;
     this.write(`${name}.key`, key.export({ type: 'pkcs8', format: 'pem' }));
     this.#openssl([
-      ...['req', '-x509', '-config', '/dev/null', '-subj', subject],
+      ...['req', '-x509', '-config', '/dev/null', '-subj', subject, '-days', String(days)],
       ...['-key', `${name}.key`, '-out', `${name}.crt`],
       ...(by === undefined ? [] : ['-CA', `${by}.crt`, '-CAkey', `${by}.key`]),
       ...['-addext', `basicConstraints=CA:${isAuthority}`],

@@ -230,7 +230,7 @@ export interface CertificateWarning {
   holders: string[];
   /** In ms since 1970. */
   expiresAt: number;
-  /** What made it, and so can renew it: certs, start, aws or other. */
+  /** What made it, and so can renew it: certs, start, aws or other. It is chain if an authority ends first. */
   maker: string;
   /** For how long it was made. */
   lifetimeDays: number;

@@ -86,6 +86,8 @@ function checkExpiry(label: string, validity: Validity | null): Finding {
   const detail = `valid for ${daysLeft(validity.expiresAt, Date.now())} days`;
   const warning = checkValidity(label, validity, Date.now());
   if (warning === undefined) return okFinding(label, detail);
+  if (validity.expiresAt < Date.now())
+    return badFinding(label, 'has expired, so new connections fail', adviseRenewal(warning));
   return warnFinding(label, detail, adviseRenewal(warning));
 }
 

@@ -74,8 +74,9 @@ export async function runService<Config extends ServiceConfig>(
   limitHeapGrowth();
   // The configurations differ only in the node that they describe.
   if (configs[0] !== undefined) collectWhenScarce(configs[0].memory);
+  const systemd = new SystemdNotifier(process.env);
   for (const config of configs) {
-    if (await tryStart(config, start, configs.length > 1)) return;
+    if (await tryStart(config, start, systemd, configs.length > 1)) return;
   }
   const names = configs.map(({ name }) => name).sort();
   console.error(
@@ -93,6 +94,7 @@ type Start<Config> = (config: Config, tools: ServiceTools) => Promise<RunningSer
 async function tryStart<Config extends ServiceConfig>(
   config: Config,
   start: Start<Config>,
+  systemd: SystemdNotifier,
   hasAlternatives: boolean,
 ): Promise<boolean> {
   const { name, logLevel: level, logFormat: format } = config;
@@ -126,7 +128,6 @@ async function tryStart<Config extends ServiceConfig>(
   try {
     const service = await start(config, { log, fatal });
     optimiseEarlier();
-    const systemd = new SystemdNotifier(process.env);
     systemd.ready(`${service.label}: started`);
     const stopWatching = watchReadiness(
       () => service.notReady(),

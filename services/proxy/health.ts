@@ -63,6 +63,8 @@ export class TrackedNode implements RouterNodeView {
   writes = 0;
   /** How many requests for the leader the node has answered: writes, and also those for sessions, leases and logins. */
   leaderReplies = 0;
+  /** How long the node usually takes to answer the ping of a parallel read. It is 0 until the first answer. */
+  pingRoundTripMs = 0;
   /** The broken connection, until the next state shows whether the node's process has survived it. */
   #lostConnection: LostConnection | null = null;
 

@@ -180,6 +180,29 @@ test('the followers answer in turn without a message between nodes, and the lead
   expect(cluster.router(PROXY).view()).toMatchObject({ parallelReads: 3, readIndexReads: 0 });
 });
 
+test('the proxy learns the distance of the leader, so that a read needs only one round trip', () => {
+  const cluster = new ScriptedCluster();
+  put(cluster, 'old');
+
+  function countResends(roundTripMs: number, reads: number): number {
+    const before = cluster.router(PROXY).view().resends;
+    for (let count = 0; count < reads; count++) {
+      cluster.isDelayed = ({ from, to }) => from === 1 && to === PROXY;
+      const result = get(cluster);
+      cluster.passAtProxies(roundTripMs);
+      expect(finish(cluster, result)).toBe('old');
+    }
+    return cluster.router(PROXY).view().resends - before;
+  }
+
+  expect(countResends(70, 5)).toBe(1);
+  // The estimate rises by a quarter with each read.
+  for (const roundTripMs of [150, 1, 150]) {
+    countResends(roundTripMs, 13);
+    expect(countResends(roundTripMs, 3)).toBe(0);
+  }
+});
+
 test('a parallel read keeps the heartbeats frequent, so that a frozen leader is noticed soon', () => {
   const cluster = new ScriptedCluster({}, { adaptive: true });
   const busyUntil = () => cluster.node(1).raft.dump().detector?.busyUntil ?? 0;

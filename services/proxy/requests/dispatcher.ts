@@ -102,7 +102,7 @@ export class Dispatcher {
     const { calls } = node.requests;
     const pending = calls.open.get(reply.id);
     if (pending === undefined) {
-      if (this.parallelReads.receivePong(node, reply)) return;
+      if (this.parallelReads.receivePong(node, reply, now)) return;
       // The attempt was abandoned, but its late reply shows that the node works.
       node.recordReply('write', now);
       node.recordReply('read', now);
@@ -235,7 +235,7 @@ export class Dispatcher {
     if (pending.attempts > 0) this.counters.resends += 1;
     this.#work.sent += 1;
     this.#work.bytes += pending.bytes;
-    pending.ping = this.parallelReads.pingFor(pending, node);
+    pending.ping = this.parallelReads.pingFor(pending, node, now);
     node.requests.add(pending, now, this.#rules.nextAttemptId);
   }
 

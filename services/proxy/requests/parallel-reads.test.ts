@@ -1,7 +1,7 @@
 /** The proxy's side of parallel reads. simulator/cluster/parallel-reads.test.ts has the scenarios with real nodes. */
 import { NodeRole, RequestKind, type ReadEvidence } from '#core/envelope/frames.js';
 import { CLIENT, range, read, threeNodes, write, type Bench } from '../testing/bench.js';
-import { HOLD_MS_MAX, WAITING_READS_MAX } from './parallel-reads.js';
+import { HOLD_MS, WAITING_READS_MAX } from './parallel-reads.js';
 
 const PARALLEL = { kind: RequestKind.read, takesEvidence: true };
 const READ_INDEX = { kind: RequestKind.read, takesEvidence: undefined };
@@ -53,7 +53,7 @@ test.each<[string, (bench: Bench) => void]>([
   ['gives no evidence', (bench) => bench.answerAll(1)],
   ['is lost', (bench) => bench.handle({ type: 'node-lost', node: 1 })],
   ['is replaced', (bench) => bench.state(3, { role: NodeRole.leader, leader: 3, term: 2 })],
-  ['is late', (bench) => bench.pass(HOLD_MS_MAX)],
+  ['is late', (bench) => bench.pass(HOLD_MS)],
 ])('if the leader %s, the read uses ReadIndex, even while the proxy stops', (_, fail) => {
   const bench = withHeldReply();
   bench.handle({ type: 'stop' });
@@ -101,13 +101,39 @@ test('a cancelled read has no second attempt', () => {
 
 test('no read waits for a late leader, until it has answered', () => {
   const bench = withHeldReply();
-  bench.pass(HOLD_MS_MAX);
+  bench.pass(HOLD_MS);
   bench.answerAll(2);
   bench.request(CLIENT, range(2));
   expect(bench.takeSent(3)).toMatchObject([READ_INDEX]);
   bench.answerWithEvidence(1);
   bench.request(CLIENT, range(3));
   expect(bench.takeSent(2)).toMatchObject([PARALLEL]);
+});
+
+/** Completes some reads, each with its own ping. The leader answers all pings after `ms`. */
+function readWithDelay(bench: Bench, ms: number, reads = 1): void {
+  for (let id = 1; id <= reads; id++) bench.request(CLIENT, range(id));
+  bench.pass(ms);
+  for (const node of [1, 2, 3]) bench.answerWithEvidence(node);
+  expect(bench.takeAnswers(CLIENT)).toHaveLength(reads);
+}
+
+test.each([
+  { leader: 'is near', firstMs: 20, thenMs: 20, reads: 1, waitMs: HOLD_MS },
+  { leader: 'has just paused', firstMs: 1, thenMs: 90, reads: 31, waitMs: HOLD_MS },
+  { leader: 'is near again', firstMs: 70, thenMs: 1, reads: 1, waitMs: HOLD_MS },
+  { leader: 'is far', firstMs: 70, thenMs: 70, reads: 1, waitMs: 140 },
+])('a read waits $waitMs ms for a leader that $leader', ({ firstMs, thenMs, reads, waitMs }) => {
+  const bench = threeNodes();
+  readWithDelay(bench, firstMs);
+  readWithDelay(bench, thenMs, reads);
+
+  bench.request(CLIENT, range(99));
+  bench.answerWithEvidence(2);
+  bench.pass(waitMs - 1);
+  expect(bench.takeSent(2)).toEqual([]);
+  bench.pass(1);
+  expect(bench.takeSent(2)).toMatchObject([READ_INDEX]);
 });
 
 test('a ping that is lost with its connection does not end parallel reads', () => {

@@ -17,6 +17,7 @@
  */
 import { METHODS } from '#core/api/methods.js';
 import { NodeRole, type ReadEvidence, type Reply } from '#core/envelope/frames.js';
+import { nextRoundTrip } from '#core/failure-detector/index.js';
 import { check, checkEqual } from '#core/invariants/checks.js';
 import type { TrackedNode } from '../health.js';
 import type { RouterConfig } from '../types.js';
@@ -24,7 +25,9 @@ import type { WriteRouting } from '../write-routing.js';
 import type { LeaderPing, PendingRequest } from './pending-request.js';
 
 /** A follower's reply waits this long for the leader's. Perhaps only the proxy has lost the leader. */
-export const HOLD_MS_MAX = 50;
+export const HOLD_MS = 50;
+/** A far leader gets more time: this many of its usual round trips, counted from the ping. */
+const HOLD_ROUND_TRIPS = 2;
 /** At most this many reads wait for pings. A follower gives evidence only with a few KiB, so this bounds the memory. */
 export const WAITING_READS_MAX = 128;
 
@@ -83,13 +86,21 @@ export class ParallelReads {
    * Call it before each attempt of a request. Returns the ping that can confirm the reply of `node`, or null if the
    * attempt is no parallel read. The reads of one event share a ping.
    */
-  pingFor(pending: PendingRequest, node: TrackedNode): LeaderPing | null {
+  pingFor(pending: PendingRequest, node: TrackedNode, now: number): LeaderPing | null {
     const { leader } = this.#writes;
     if (leader === null || !this.#isWorthTrying(pending, node, leader)) return null;
     let ping = this.#pings.at(-1);
     if (ping === undefined || !this.#rules.maySharePing(ping.hasLeft)) {
-      const id = leader.requests.pingForEvidence();
-      ping = { node: leader.id, id, hasLeft: false, reads: 0, dueAt: Infinity, answer: 'awaited' };
+      ping = {
+        node: leader.id,
+        id: leader.requests.pingForEvidence(),
+        sentAt: now,
+        expectedMs: leader.pingRoundTripMs,
+        hasLeft: false,
+        reads: 0,
+        dueAt: Infinity,
+        answer: 'awaited',
+      };
       this.#pings.push(ping);
     }
     ping.reads += 1;
@@ -103,9 +114,12 @@ export class ParallelReads {
   }
 
   /** Returns false if the reply is not for one of the pings. */
-  receivePong(node: TrackedNode, { id, evidence }: Reply): boolean {
+  receivePong(node: TrackedNode, { id, evidence }: Reply, now: number): boolean {
     const ping = this.#pings.find((each) => each.id === id && each.node === node.id);
     if (ping === undefined) return false;
+
+    // A pause of the leader delays all open pings. Each starts from its own estimate, so the pause counts only once.
+    node.pingRoundTripMs = nextRoundTrip(ping.expectedMs, now - ping.sentAt);
     ping.answer = evidence ?? 'none';
     this.#pings = this.#pings.filter((each) => each !== ping);
     return true;
@@ -115,7 +129,8 @@ export class ParallelReads {
   hold(held: HeldReply, now: number): void {
     const { ping, deadline } = held.pending;
     if (ping?.answer === 'awaited') {
-      ping.dueAt = Math.min(ping.dueAt, now + HOLD_MS_MAX, (now + deadline) / 2);
+      const lateAt = Math.max(now + HOLD_MS, ping.sentAt + HOLD_ROUND_TRIPS * ping.expectedMs);
+      ping.dueAt = Math.min(ping.dueAt, lateAt, (now + deadline) / 2);
       // The payload is a view, and would keep its whole message in memory.
       const reply = { ...held.reply, payload: new Uint8Array(held.reply.payload) };
       this.#held.push({ ...held, reply });

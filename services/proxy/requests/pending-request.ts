@@ -41,6 +41,9 @@ export interface LostConnection {
 export interface LeaderPing {
   readonly node: number;
   readonly id: number;
+  readonly sentAt: number;
+  /** The leader's `pingRoundTripMs` at that time. */
+  readonly expectedMs: number;
   /** False during the event that created the ping. */
   hasLeft: boolean;
   /** The number of reads that share the ping. */

@@ -1,6 +1,6 @@
 /**
  * Real nodes and routers on a network that a test controls, for orders of events that random faults hardly ever give.
- * No timeout expires. The nodes 1 to 3 are the voters, node 1 leads, and the nodes 4 and 5 wait to be added.
+ * No timeout expires by itself. The nodes 1 to 3 are the voters, node 1 leads, and the nodes 4 and 5 wait to be added.
  */
 import { asAdmitted } from '#core/admission/admission.js';
 import { emptyRequest, type Reply, type Request } from '#core/envelope/frames.js';
@@ -43,8 +43,10 @@ export class ScriptedCluster {
   readonly #messages: Message[] = [];
   readonly #results = new Map<number, Reply>();
   #lastId = 0;
-  /** The clock of the nodes. That of the proxies stands still. */
+  /** The clock of the nodes. */
   #now = 0;
+  /** The clock of the proxies. Only `passAtProxies` advances it. */
+  #proxyNow = 0;
 
   constructor(rules: WorldRules = {}, settings: Partial<ReplicaConfig> = {}) {
     for (const id of NODES) this.#replicas.set(id, this.#createReplica(id, { rules, ...settings }));
@@ -87,6 +89,12 @@ export class ScriptedCluster {
     this.settle();
   }
 
+  /** Advances the clock of the proxies. All nodes then report their states, so that they still count as alive. */
+  passAtProxies(ms: number): void {
+    this.#proxyNow += ms;
+    for (const id of [PROXY, OTHER_PROXY]) this.reportStates(id);
+  }
+
   /** Sends a request, and returns a function that gives its result, or undefined while there is none. */
   send(proxy: number, fields: EncodedRequest & Partial<Request>): () => Reply | undefined {
     const request = { ...emptyRequest(++this.#lastId, fields.kind), ...fields };
@@ -120,7 +128,7 @@ export class ScriptedCluster {
   }
 
   #toProxy(id: number, event: RouterEvent): void {
-    this.router(id).handle(event, 0);
+    this.router(id).handle(event, this.#proxyNow);
   }
 
   #post(from: number, to: number, event: ReplicaEvent, type = ''): void {

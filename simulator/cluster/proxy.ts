@@ -1,6 +1,7 @@
 /** A proxy process: runs the production router with its links to the nodes and the streams of its clients. */
 import { WINDOW_BYTES } from '#core/api/sizes.js';
 import type { RouterClient, RouterView } from '#services/proxy/types.js';
+import { Shutdown, SHUTDOWN_TICK_MS } from '#services/proxy/shutdown.js';
 import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 import { ClientMemory } from '#core/memory/client-memory.js';
 import { AdmittedStreams } from './admitted-streams.js';
@@ -36,8 +37,10 @@ export class SimulatedProxy extends Process {
   identity: ClusterIdentity | null = null;
   /** The time of the world at which it was last cut off; Infinity: it still is. */
   cutOffUntil = -Infinity;
-  /** It refuses new requests, and will exit soon. */
+  /** It was asked to stop, and will exit soon. */
   isStopping = false;
+  /** Each run of the process has its own. */
+  shutdown = this.createShutdown();
   /** One check for each time that the process has run. */
   readonly readChecks: MonotonicReads[] = [];
   /** This is null if the process is down, or no client speaks etcd's API. */
@@ -84,7 +87,25 @@ export class SimulatedProxy extends Process {
     if (!this.isUp) return;
     this.say('is asked to stop');
     this.isStopping = true;
-    this.after(0, () => this.handle({ type: 'stop' }));
+    this.after(0, () => {
+      this.shutdown.begin(this.clock);
+      this.tickShutdown();
+    });
+  }
+
+  private tickShutdown(): void {
+    this.shutdown.tick(this.clock);
+    if (!this.shutdown.isClosed) this.after(SHUTDOWN_TICK_MS, () => this.tickShutdown());
+  }
+
+  private createShutdown(): Shutdown {
+    return new Shutdown({
+      toRouter: (event) => this.handle(event),
+      hasOpenRequests: () => (this.router?.view().inFlight ?? 0) > 0,
+      hasWaitingRequests: () => this.streams?.admission.queue.hasWaiting === true,
+      // Only a proxy in front of etcd keeps the sessions of its clients.
+      hasLocalSessions: () => false,
+    });
   }
 
   accept(): WireMessage | null {
@@ -269,6 +290,7 @@ export class SimulatedProxy extends Process {
     this.router = null;
     this.identity = null;
     this.isStopping = false;
+    this.shutdown = this.createShutdown();
     this.cutOffUntil = Math.min(this.cutOffUntil, this.world.now);
     this.api = null;
     this.streams = null;

@@ -72,6 +72,7 @@ import { DashboardServer } from '#dashboard/server/server.js';
 import { describeRouterReport } from '../events/report-text.js';
 import { StartFilter } from '../events/start-filter.js';
 import { Router, type RouterRules } from '../router.js';
+import { Shutdown, SHUTDOWN_TICK_MS } from '../shutdown.js';
 import {
   API_CLIENT,
   ROUTER_DEFAULTS,
@@ -85,17 +86,12 @@ import { ClientMemory } from '#core/memory/client-memory.js';
 
 /** The gRPC services that are not in the table of methods. Health checks and reflection list them too. */
 const OTHER_SERVICES = ['relevo.v1.Envelopes', 'relevo.v1.Admin', 'relevo.v1.Archive'];
-/** How long requests in flight may take to finish when the proxy stops. */
-const DRAIN_TIMEOUT_MS = 3_000;
-/** How long clients with a session in this process get to leave. Closing their streams makes their writes `unknown`. */
-const LEAVE_TIMEOUT_MS = 500;
 /**
  * In front of etcd, each request becomes a call of its own, which takes far more time. So each request counts as at
  * least this many bytes, and a share of the fair queue holds only 128 requests.
  */
 const ETCD_REQUEST_BYTES_MIN = 32 * 1024;
 const ANY_PORT = 0;
-const STOP_POLL_MS = 5;
 const SERVER_SHUTDOWN_TIMEOUT_MS = 500;
 
 /** Wraps the router's output callbacks, so that a test can observe them or inject faults. */
@@ -152,7 +148,12 @@ export class RunningProxy {
    */
   #term: number | undefined;
   readonly #startFilter = new StartFilter(performance.now());
-  #isStopping = false;
+  readonly #shutdown = new Shutdown({
+    toRouter: (event) => this.#eventLoop.handle(event),
+    hasOpenRequests: () => this.view().inFlight > 0,
+    hasWaitingRequests: () => this.#server.admission.queue.hasWaiting,
+    hasLocalSessions: () => this.#streamFilters.size > 0,
+  });
   #stopWatchingReadiness: () => void = () => undefined;
 
   constructor(config: ProxyConfig, log: Log, decorate: PortsDecorator, rules?: RouterRules) {
@@ -247,7 +248,7 @@ export class RunningProxy {
 
   /** Returns why the cluster does not accept requests, as this proxy sees it, or null if the cluster accepts them. */
   notReady(): string | null {
-    if (this.#isStopping) return 'the proxy is stopping';
+    if (this.#shutdown.hasBegun) return 'the proxy is stopping';
     const { health, conflict } = this.#clusterView();
     if (health.serves) return null;
     if (conflict !== undefined) return 'the nodes belong to two clusters; run: relevo doctor';
@@ -260,12 +261,23 @@ export class RunningProxy {
 
   /** Accepts no more requests, finishes the requests in flight, and closes everything. Takes less than 5 s. */
   async stop(): Promise<void> {
-    if (this.#isStopping) return;
-    this.#isStopping = true;
+    if (this.#shutdown.hasBegun) return;
     this.#stopWatchingReadiness();
     this.#setServing(false);
-    this.#eventLoop.handle({ type: 'stop' });
-    await this.#drain();
+
+    this.#shutdown.begin(performance.now());
+    while (!this.#shutdown.isClosed) {
+      await sleep(SHUTDOWN_TICK_MS);
+      this.#shutdown.tick(performance.now());
+    }
+
+    await this.#endOpenCalls();
+    await this.#releaseResources();
+    this.#log('info', 'stopped', { message: 'has stopped' });
+  }
+
+  /** Ends the calls that are left, and closes the client port. Watches first report their progress. */
+  async #endOpenCalls(): Promise<void> {
     await this.#watchStreams.stop();
     this.#dashboard.close();
     this.#services.close?.();
@@ -273,26 +285,16 @@ export class RunningProxy {
     this.#clients.close();
     this.#gateway?.close();
     this.#gateway?.closeAllConnections();
-    await shutDown(this.#server);
+    await closeServer(this.#server);
+  }
+
+  async #releaseResources(): Promise<void> {
     this.#backend.close();
     this.#eventLoop.close();
     await this.#httpServer?.close();
     this.#stopWarning?.();
     this.#tlsIdentities.server?.close();
     this.#tlsIdentities.client?.close();
-    this.#log('info', 'stopped', { message: 'has stopped' });
-  }
-
-  /** Waits until each request has its answer, and then for the clients to leave. Running watches do not count. */
-  async #drain(): Promise<void> {
-    const { queue } = this.#server.admission;
-    const deadline = performance.now() + DRAIN_TIMEOUT_MS;
-    // A request in the fair queue needs its refusal too. Without it, the client cannot know that nothing was done.
-    while ((this.view().inFlight > 0 || queue.hasWaiting) && performance.now() < deadline)
-      await sleep(STOP_POLL_MS);
-    const leaveDeadline = Math.min(deadline, performance.now() + LEAVE_TIMEOUT_MS);
-    while (this.#streamFilters.size > 0 && performance.now() < leaveDeadline)
-      await sleep(STOP_POLL_MS);
   }
 
   /**
@@ -466,7 +468,7 @@ export class RunningProxy {
       scheme,
       clientUrls: () => addresses().map((address) => `${scheme}://${address}`),
       clusterView: this.#clusterView,
-      isStopping: () => this.#isStopping,
+      isStopping: () => this.#shutdown.hasBegun,
       endpoints: () => this.#endpoints,
       requestTimeoutMs: this.#config.requestTimeoutMs,
     });
@@ -543,7 +545,7 @@ function crashProcess(error: unknown): void {
 }
 
 /** Gives calls in flight a moment to end, then closes the server. */
-async function shutDown(server: GrpcServer): Promise<void> {
+async function closeServer(server: GrpcServer): Promise<void> {
   const ended = new Promise<void>((resolve) => server.tryShutdown(() => resolve()));
   await Promise.race([ended, sleep(SERVER_SHUTDOWN_TIMEOUT_MS, undefined, { ref: false })]);
   server.forceShutdown();

@@ -1,4 +1,5 @@
 /** Process faults: crashes, pauses, and jumps of the clock. */
+import { SHUTDOWN_TICK_MS } from '#services/proxy/shutdown.js';
 import type { Process } from '../process.js';
 import type { Random } from '../random.js';
 import type { FaultContext } from './fault-context.js';
@@ -41,13 +42,14 @@ export function processStrikes(context: FaultContext) {
   };
 }
 
-/** The proxy refuses new requests for a while. Then it ends, even if it has not answered all others. */
+/** The proxy shuts down as after SIGTERM, and exits. */
 function stopProxy(context: FaultContext, random: Random): void {
   const proxy = random.pick(context.targets.proxies);
   proxy.requestStop();
 
   const exit = (): void => {
-    if (proxy.isStopping) context.crash(proxy, random, 100);
+    if (proxy.shutdown.isClosed) context.crash(proxy, random, 100);
+    else if (proxy.isStopping) context.add(SHUTDOWN_TICK_MS, { type: 'poll', run: exit });
   };
-  context.add(random.exponential(300), { type: 'poll', run: exit });
+  exit();
 }

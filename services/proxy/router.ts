@@ -126,6 +126,16 @@ export class Router {
     return new Map(links.map(({ connection, calls }) => [connection, calls.size]));
   }
 
+  /** Counts the calls of envelope streams that have no result, except watches. */
+  countStreamCalls(): number {
+    return this.#clients.countCalls('stream');
+  }
+
+  /** Whether a node owes an answer, or a request of the API is in the queue. Running watches do not count. */
+  hasOpenRequests(): boolean {
+    return this.view().inFlight > 0 || this.#clients.countCalls('api') > 0;
+  }
+
   /** `now` must not be before the last event. */
   checkInvariants(now: number): void {
     const { health, writes, reads, queue } = this.#duties;
@@ -164,8 +174,11 @@ export class Router {
         this.#dispatcher.monotonicReads.reset();
         this.#clients.proxySession.forget();
         return;
+      case 'refuse-streams':
+        this.#clients.refuses = 'streams';
+        return;
       case 'stop':
-        this.#clients.isStopping = true;
+        this.#clients.refuses = 'everybody';
         this.#requestEvents.flush(now);
         return;
       default:

@@ -129,6 +129,8 @@ export type RouterEvent =
   | { readonly type: 'two-clusters'; readonly refusal: string | null }
   /** The cluster was wiped or restored, so its revisions may be lower now. */
   | { readonly type: 'cluster-replaced' }
+  /** The proxy begins to stop: new requests of envelope streams fail. All other requests are still served. */
+  | { readonly type: 'refuse-streams' }
   /** The proxy stops: new requests, and those that were never sent, fail. Requests in flight still finish. */
   | { readonly type: 'stop' };
 

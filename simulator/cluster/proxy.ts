@@ -9,6 +9,7 @@ import type { Reply, Welcome } from '#core/envelope/frames.js';
 import { ApiServer } from './etcd-api/server.js';
 import { checkRouting, QUEUE_REQUESTS_AT_ONCE } from './invariants/bounded-routing.js';
 import { JudgedRouter } from './invariants/decisions/judged-router.js';
+import { FinishedCalls } from './invariants/finished-calls.js';
 import { MonotonicReads } from './invariants/monotonic-reads.js';
 import { checkUnanswered, requestsMaxOf } from './invariants/unanswered.js';
 import { ClusterIdentity, Router, ROUTER_DEFAULTS, ROUTER_RULES } from './state-machines.js';
@@ -45,6 +46,7 @@ export class SimulatedProxy extends Process {
   readonly readChecks: MonotonicReads[] = [];
   /** This is null if the process is down, or no client speaks etcd's API. */
   private api: ApiServer | null = null;
+  private finishedCalls = new FinishedCalls();
   private streams: AdmittedStreams | null = null;
   private readonly links: NodeLink[] = [];
   /** The connection of a client has the number of its stream. */
@@ -88,6 +90,9 @@ export class SimulatedProxy extends Process {
     this.say('is asked to stop');
     this.isStopping = true;
     this.after(0, () => {
+      if (this.finishedCalls.hasOpenCalls && this.router?.view().leader === 0)
+        this.world.count('proxy stops during a failover');
+      this.finishedCalls.recordStop(this.clock);
       this.shutdown.begin(this.clock);
       this.tickShutdown();
     });
@@ -95,13 +100,17 @@ export class SimulatedProxy extends Process {
 
   private tickShutdown(): void {
     this.shutdown.tick(this.clock);
+    const hasRequests =
+      this.router?.hasOpenRequests() === true || this.streams?.admission.queue.hasWaiting === true;
+    this.finishedCalls.checkShutdown(this.shutdown.isClosed, hasRequests, this.clock);
     if (!this.shutdown.isClosed) this.after(SHUTDOWN_TICK_MS, () => this.tickShutdown());
   }
 
   private createShutdown(): Shutdown {
     return new Shutdown({
       toRouter: (event) => this.handle(event),
-      hasOpenRequests: () => (this.router?.view().inFlight ?? 0) > 0,
+      countStreamCalls: () => this.router?.countStreamCalls() ?? 0,
+      hasOpenRequests: () => this.router?.hasOpenRequests() === true,
       hasWaitingRequests: () => this.streams?.admission.queue.hasWaiting === true,
       // Only a proxy in front of etcd keeps the sessions of its clients.
       hasLocalSessions: () => false,
@@ -187,6 +196,7 @@ export class SimulatedProxy extends Process {
         },
         toClient: (connection, replies) => {
           readCheck.recordReplies(connection, replies);
+          this.finishedCalls.recordReplies(connection, replies, this.clock);
           this.countReplies(replies, memory);
           if (connection.kind === 'api') this.api?.replies(replies);
           else if (connection.kind === 'stream') this.streams?.reply(connection.id, replies);
@@ -281,6 +291,8 @@ export class SimulatedProxy extends Process {
       name: this.name,
       clock: () => this.clock,
       admission,
+      shutdown: this.shutdown,
+      acceptedCalls: this.finishedCalls.apiCalls,
       route: (event) => this.handle(event),
       nodes: () => this.router?.nodes ?? [],
     });
@@ -291,6 +303,7 @@ export class SimulatedProxy extends Process {
     this.identity = null;
     this.isStopping = false;
     this.shutdown = this.createShutdown();
+    this.finishedCalls = new FinishedCalls();
     this.cutOffUntil = Math.min(this.cutOffUntil, this.world.now);
     this.api = null;
     this.streams = null;
@@ -347,6 +360,7 @@ export class SimulatedProxy extends Process {
   private handle(event: Parameters<Router['handle']>[0]): void {
     if (this.router === null) return;
     this.readChecks.at(-1)?.recordEvent(event);
+    this.finishedCalls.recordEvent(event);
     const { router } = this;
     const before = event.type === 'node-replies' ? router.view() : null;
     router.handle(event, this.clock);

@@ -96,6 +96,7 @@ export const SOMETIMES: readonly string[] = [
   'proxy adds a member',
   'proxy drops a member',
   'proxy refuses while it stops',
+  'proxy stops during a failover',
   'proxy read: parallel',
   'proxy read: read index',
   'read index asked again',

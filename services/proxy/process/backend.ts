@@ -15,6 +15,7 @@ import type { Endpoint } from './api/dispatch.js';
 import type { ApiCall, Cluster, Handlers } from './api/handler.js';
 import type { Upstream } from './api/upstream.js';
 import type { Router, RouterConfig } from '../router.js';
+import type { CallGate } from '../shutdown.js';
 
 /** Carries the router's requests to the nodes. The nodes' states and replies come back as `RouterEvent`s. */
 export interface Backend {
@@ -61,7 +62,7 @@ export interface ProxyContext {
   /** Returns the URLs of all proxies. */
   readonly clientUrls: () => string[];
   readonly clusterView: () => ClusterView;
-  readonly isStopping: () => boolean;
+  readonly shutdown: CallGate;
   /** Returns the endpoints of the API. The endpoints exist only after `createServices`. */
   readonly endpoints: () => readonly Endpoint[];
   /** The timeout of a request that sets no timeout itself. */

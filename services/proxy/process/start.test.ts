@@ -371,7 +371,9 @@ describe('a proxy in front of one real node', () => {
     const client = await Relevo.connect([`127.0.0.1:${port}`, `127.0.0.1:${proxy.port}`]);
     expect(client.peer?.name).toBe('second');
     const writes = Array.from({ length: 200 }, (_, at) => client.put(`two/${at}`, 'x'));
-    await second.stop();
+    const stops: string[] = [];
+    await Promise.all(['first', 'again'].map((name) => second.stop().then(() => stops.push(name))));
+    expect(stops).toEqual(['first', 'again']);
     await Promise.all(writes);
     await client.put('two/after', 'x');
     expect(client.peer?.name).toBe(config.name);

@@ -53,6 +53,7 @@ import {
 import { checkIdentities, proxyProfiles, warnDaily, type TlsIdentity } from '#runtime/tls/index.js';
 import { clusterView } from './cluster-view.js';
 import { createEndpoints, type Endpoint } from './api/dispatch.js';
+import { apiError } from './api/errors.js';
 import { CallMetrics } from './api/call-metrics.js';
 import { answerMonitoring, type MonitoringDependencies } from './api/gateway/monitoring.js';
 import { createJsonGateway } from './api/gateway/server.js';
@@ -150,10 +151,13 @@ export class RunningProxy {
   readonly #startFilter = new StartFilter(performance.now());
   readonly #shutdown = new Shutdown({
     toRouter: (event) => this.#eventLoop.handle(event),
-    hasOpenRequests: () => this.view().inFlight > 0,
+    countStreamCalls: () => this.#router.countStreamCalls(),
+    hasOpenRequests: () => this.#router.hasOpenRequests(),
     hasWaitingRequests: () => this.#server.admission.queue.hasWaiting,
     hasLocalSessions: () => this.#streamFilters.size > 0,
   });
+  /** Resolves at the end of the shutdown. It is null until the first `stop`. */
+  #stopped: Promise<void> | null = null;
   #stopWatchingReadiness: () => void = () => undefined;
 
   constructor(config: ProxyConfig, log: Log, decorate: PortsDecorator, rules?: RouterRules) {
@@ -181,6 +185,7 @@ export class RunningProxy {
     this.#dashboardTransport = new DashboardTransport(
       () => ({ ...this.#welcome(), ...PROGRAM }),
       handle,
+      this.#shutdown,
     );
     this.#router = this.#createRouter(decorate, rules);
     this.#eventLoop.run(this.#router);
@@ -195,7 +200,10 @@ export class RunningProxy {
     const { cluster, checkRoot, admin } = this.#services;
     const metrics = new Metrics({ proxy: config.name });
     const hasLeader = (): boolean => this.#backend.hasLeader && !this.#cutOff.isCutOff;
-    this.#monitoring = { metrics, cluster, hasLeader };
+    // The health checks fail from the start of a shutdown, although the router still serves their reads.
+    const alarms: typeof cluster.alarms = (...read) =>
+      this.#shutdown.hasBegun ? Promise.reject(apiError('stopping')) : cluster.alarms(...read);
+    this.#monitoring = { metrics, cluster: { alarms }, hasLeader };
     this.#endpoints = this.#createEndpoints(metrics);
     this.#dashboard = this.#createDashboard();
     const services = [...serveGrpc(this.#server, this.#endpoints), ...OTHER_SERVICES];
@@ -259,9 +267,16 @@ export class RunningProxy {
     return reachesNode ? healthText(health) : 'this proxy reaches no node';
   }
 
-  /** Accepts no more requests, finishes the requests in flight, and closes everything. Takes less than 5 s. */
-  async stop(): Promise<void> {
-    if (this.#shutdown.hasBegun) return;
+  /**
+   * Refuses new calls, finishes the accepted ones (../shutdown.ts), and closes everything. Takes less than 5 s. A
+   * second call waits for the same end.
+   */
+  stop(): Promise<void> {
+    this.#stopped ??= this.#runShutdown();
+    return this.#stopped;
+  }
+
+  async #runShutdown(): Promise<void> {
     this.#stopWatchingReadiness();
     this.#setServing(false);
 
@@ -372,6 +387,7 @@ export class RunningProxy {
       cluster,
       handlers: { ...machines, ...handlers },
       cutOff: this.#cutOff,
+      shutdown: this.#shutdown,
       unread: this.#unread,
       metrics: new CallMetrics(metrics),
     });
@@ -468,7 +484,7 @@ export class RunningProxy {
       scheme,
       clientUrls: () => addresses().map((address) => `${scheme}://${address}`),
       clusterView: this.#clusterView,
-      isStopping: () => this.#shutdown.hasBegun,
+      shutdown: this.#shutdown,
       endpoints: () => this.#endpoints,
       requestTimeoutMs: this.#config.requestTimeoutMs,
     });

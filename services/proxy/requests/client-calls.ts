@@ -34,8 +34,8 @@ export class ClientCalls {
   overloaded = 0;
   /** How many watches all clients have open. */
   watches = 0;
-  /** True while the proxy is stopping and refuses new requests. */
-  isStopping = false;
+  /** Whose new requests are refused, because the proxy stops (../shutdown.ts). */
+  refuses: 'nobody' | 'streams' | 'everybody' = 'nobody';
   readonly #memory: ClientMemory;
   readonly #sessions = new OpenSessions();
   readonly #config: RouterConfig;
@@ -68,17 +68,27 @@ export class ClientCalls {
   }
 
   /** Returns an error reply if a new request exceeds a limit, or else null. It also counts a request for a session. */
-  checkLimits({ request, sessions }: PendingRequest, now: number): Reply | null {
+  checkLimits({ client, request, sessions }: PendingRequest, now: number): Reply | null {
     const config = this.#config;
     const { id, kind, payload } = request;
     // As in etcd, the limit for writes is lower than the limit of the admission check.
     // The node applies the exact limit.
     if (kind === RequestKind.write && payload.length > config.requestBytesMax)
       return replies.tooLarge(request, config);
-    if (this.isStopping) return replies.stopping(id);
+    if (this.refuses !== 'nobody' && this.#isRefused(client)) return replies.stopping(id);
     const sessionsMax = config.sessionsPerConnection;
     const refusalText = this.#sessions.trackOrRefuse(sessions, request, sessionsMax, now);
     return refusalText === null ? null : replies.tooManySessions(id, refusalText);
+  }
+
+  #isRefused({ connection }: ClientLink): boolean {
+    return this.refuses === 'everybody' || connection.kind === 'stream';
+  }
+
+  /** Counts the calls without a result, except watches, of one kind of client. It visits each of their calls. */
+  countCalls(kind: RouterClient['kind']): number {
+    const links = [...this.links.values()].filter(({ connection }) => connection.kind === kind);
+    return sumOf(links, ({ calls }) => calls.values().filter(({ isWatch }) => !isWatch).length);
   }
 
   /** Reserves the memory for a new watch. Returns an error reply if its client has used up its share, or else null. */

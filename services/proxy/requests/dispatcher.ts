@@ -148,11 +148,12 @@ export class Dispatcher {
    */
   processWaiting(now: number): boolean {
     for (const held of this.parallelReads.takeDecided(now)) this.#endParallelRead(held, now);
-    const isRefusing = this.#clients.isStopping || this.twoClustersRefusal !== null;
+    const isStopping = this.#clients.refuses === 'everybody';
+    const isRefusing = isStopping || this.twoClustersRefusal !== null;
     const hasMoreToReject = isRefusing && this.#rejectUnsent(now);
     for (const pending of this.monotonicReads.takeBackInOutage(now)) this.#enqueue(pending, now);
     if (now >= this.#sweepAt) this.#sweepTimeouts(now);
-    const due = this.#clients.proxySession.takeDueRequest(this.#clients.isStopping, now);
+    const due = this.#clients.proxySession.takeDueRequest(isStopping, now);
     if (due !== null) this.#enqueue(this.#createPending(this.#sessionLink, due, 'write', now), now);
     return hasMoreToReject || (this.#duties.queue.length > 0 && this.#drainQueue(now));
   }

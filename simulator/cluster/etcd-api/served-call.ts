@@ -12,15 +12,23 @@ import type {
   Failure,
   Result,
 } from '#services/proxy/api/index.js';
+import { createFailure } from '#services/proxy/api/machine.js';
+import { endsByItself, type CallGate } from '#services/proxy/shutdown.js';
 import { checkEqual } from '#core/invariants/checks.js';
 import type { Environment, WireMessage } from '../process.js';
 import type { LoginPauses } from './login-pauses.js';
 import { joined, type Upstream, type UpstreamHost } from './upstream.js';
 
+export interface CallHost extends Omit<UpstreamHost, 'soon'> {
+  readonly shutdown: CallGate;
+  /** The streams of the calls that a shutdown must finish. */
+  readonly acceptedCalls: Set<number>;
+}
+
 /** What a call needs of the proxy. */
 interface Server {
   readonly world: Environment;
-  readonly host: Omit<UpstreamHost, 'soon'>;
+  readonly host: CallHost;
   readonly upstream: Upstream;
   readonly loginPauses: LoginPauses;
   /** The newest revision that the proxy knows. */
@@ -47,6 +55,7 @@ export class ServedCall implements CallPorts {
   private unread = 0;
   private isFull = false;
   private isOver = false;
+  private isAccepted = false;
   /** The back end did not carry out a transaction, or did not say so. */
   private hasFailedTxn = false;
 
@@ -95,12 +104,14 @@ export class ServedCall implements CallPorts {
   }
 
   end(failure: Failure | null): void {
+    const { acceptedCalls, shutdown } = this.server.host;
+    if (acceptedCalls.delete(this.stream)) shutdown.callEnded();
     this.isOver = true;
     this.memory?.release();
     for (const id of this.watches.keys()) this.cancel(id);
     for (const cancel of this.requests.values()) cancel();
     this.toClient({ type: 'call-end', failure });
-    if (failure !== null && !this.hasFailedTxn) {
+    if (failure !== null && this.isAccepted && !this.hasFailedTxn) {
       this.server.world.candidates?.failed(this.method, this.firstRequest);
     }
   }
@@ -164,9 +175,26 @@ export class ServedCall implements CallPorts {
     if (this.memory?.bytes === 0) return;
     while (!this.isOver && this.machine.acceptsRequests) {
       const event = this.waiting.shift();
-      if (event === undefined) return;
+      if (event === undefined || !this.tryAccept()) return;
       this.machine.handle(event, this.server.host.clock());
     }
+  }
+
+  /** Accepts or refuses the call at its first request, as services/proxy/process/api/dispatch.ts does. */
+  private tryAccept(): boolean {
+    if (this.isAccepted) return true;
+    const { acceptedCalls, shutdown } = this.server.host;
+    if (shutdown.hasBegun) {
+      this.end(createFailure('stopping', 'etcdserver: server stopped'));
+      return false;
+    }
+
+    this.isAccepted = true;
+    if (endsByItself(this.method)) {
+      acceptedCalls.add(this.stream);
+      shutdown.callAccepted();
+    }
+    return true;
   }
 
   private handle(event: CallEvent): void {

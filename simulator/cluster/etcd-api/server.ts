@@ -17,8 +17,8 @@ import { PropertyBroken } from '../invariants/index.js';
 import type { Environment, Signal } from '../process.js';
 import { LoginPauses } from './login-pauses.js';
 import { WATCH_CONFIG } from './messages.js';
-import { Upstream, type UpstreamHost } from './upstream.js';
-import { ServedCall } from './served-call.js';
+import { Upstream } from './upstream.js';
+import { ServedCall, type CallHost } from './served-call.js';
 import { KnownRevisions } from '#services/proxy/api/known-revisions.js';
 import { LoginCall, LoginThrottle } from '#services/proxy/over-etcd/logins.js';
 import { ClientMemory, type Reservation } from '#core/memory/client-memory.js';
@@ -29,7 +29,7 @@ const EVENT_MEMORY_BYTES = 640_000;
 const COSTLY_CALL_BYTES = 0.6 * EVENT_MEMORY_BYTES;
 const COSTLY_METHODS: readonly MethodName[] = ['Range', 'Put', 'DeleteRange', 'Txn'];
 
-export interface ServerHost extends Omit<UpstreamHost, 'soon'> {
+export interface ServerHost extends CallHost {
   readonly name: string;
   nodes(): RouterView['nodes'];
 }

@@ -16,6 +16,7 @@ import {
 import { RelevoError } from '#services/client/index.js';
 import type { CallMetrics, MethodCounters } from './call-metrics.js';
 import { isMachineMethod } from '../../api/index.js';
+import { endsByItself, type CallGate } from '../../shutdown.js';
 import type { CutOffCalls } from './cut-off-calls.js';
 import { apiError } from './errors.js';
 import type {
@@ -44,6 +45,7 @@ export interface EndpointDependencies {
   /** The handlers of the methods that do not go to the cluster unchanged. */
   readonly handlers: Partial<Handlers<MethodName>>;
   readonly cutOff: CutOffCalls;
+  readonly shutdown: CallGate;
   readonly unread: UnreadResponses;
   readonly metrics: CallMetrics;
 }
@@ -67,17 +69,20 @@ export function createEndpoints(proxy: EndpointDependencies): readonly Endpoint[
 
 /** The way of a call with one request and one response, such as a put, from the port to the router and back. */
 function serveCall(
-  { admission, cutOff, unread }: EndpointDependencies,
+  { admission, cutOff, shutdown, unread }: EndpointDependencies,
   method: Method,
   handler: AnyHandler,
   counters: MethodCounters,
 ): UnaryHandler {
   // Each request of a lock or an election enters the queue itself (machines.ts).
   const hasOwnRequests = isMachineMethod(method.name);
+  const isCounted = endsByItself(method.name);
   return async (request, call) => {
     const startedAt = counters.countStart(call);
     let ticket: Ticket | undefined;
+    if (isCounted) shutdown.callAccepted();
     try {
+      refuseIfStopping(shutdown, call);
       // 1. The request waits while its address has used up its share of the fair queue.
       ticket = enterQueue(admission, method, counters.countRequest(request), call);
       if (ticket.isWaiting) await waitForTurn(ticket, call);
@@ -98,17 +103,19 @@ function serveCall(
       throw error;
     } finally {
       ticket?.leave();
+      if (isCounted) shutdown.callEnded();
     }
   };
 }
 
 /** A stream may stay open for ever. So each of its requests waits for its turn, and then leaves the fair queue. */
 function serveStream(
-  { admission }: EndpointDependencies,
+  { admission, shutdown }: EndpointDependencies,
   method: Method,
   handler: AnyHandler,
   counters: MethodCounters,
 ): AnyHandler {
+  const isCounted = endsByItself(method.name);
   const admit = (request: Uint8Array, call: ApiCall): Promise<Uint8Array> =>
     runInTurn(admission, method, counters.countRequest(request), call, () => request);
   async function* admitEach(requests: AsyncIterable<Uint8Array>, call: ApiCall) {
@@ -116,7 +123,9 @@ function serveStream(
   }
   return async (input, call, responses) => {
     const startedAt = counters.countStart(call);
+    if (isCounted) shutdown.callAccepted();
     try {
+      refuseIfStopping(shutdown, call);
       const admitted =
         Symbol.asyncIterator in input ? admitEach(input, call) : await admit(input, call);
       await handler(admitted, call, responses && counters.countResponses(responses));
@@ -124,8 +133,15 @@ function serveStream(
     } catch (error) {
       counters.countEnd(call, startedAt, error);
       throw error;
+    } finally {
+      if (isCounted) shutdown.callEnded();
     }
   };
+}
+
+/** A call with `isAdmitted` is not new: it is one step of a call that the proxy has accepted. */
+function refuseIfStopping(shutdown: CallGate, call: ApiCall): void {
+  if (shutdown.hasBegun && call.isAdmitted !== true) throw apiError('stopping');
 }
 
 function findHandler(

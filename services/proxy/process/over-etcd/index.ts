@@ -16,7 +16,7 @@ const SESSION_SWEEP_MS = 60_000;
 
 export class OverEtcd extends EtcdMembers implements Backend {
   createServices(context: ProxyContext): BackendServices {
-    const { upstream, clientUrls, endpoints, isStopping, requestTimeoutMs } = context;
+    const { upstream, clientUrls, endpoints, shutdown, requestTimeoutMs } = context;
     const cluster = new EtcdCluster(upstream, this);
     const api = new ApiClient(endpoints);
     const clusterMethods = new ClusterMethods(api, this);
@@ -24,7 +24,7 @@ export class OverEtcd extends EtcdMembers implements Backend {
     const sessions = new SessionTable(this.memory, this.sessionTimeoutMs);
     const removeIdleSessions = (): void => sessions.removeIdle(performance.now());
     const sweep = setInterval(removeIdleSessions, SESSION_SWEEP_MS).unref();
-    const shared = { members: this, methods, sessions, isStopping, requestTimeoutMs };
+    const shared = { members: this, methods, sessions, shutdown, requestTimeoutMs };
     return {
       cluster,
       handlers: createEtcdHandlers(cluster, this, clientUrls, upstream.unread),

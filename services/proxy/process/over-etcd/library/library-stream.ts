@@ -81,7 +81,7 @@ const LOGIN_CHECK = {
 };
 
 /** What all streams of a proxy share. */
-export interface StreamDependencies extends Pick<ProxyContext, 'isStopping' | 'requestTimeoutMs'> {
+export interface StreamDependencies extends Pick<ProxyContext, 'shutdown' | 'requestTimeoutMs'> {
   readonly members: EtcdMembers;
   readonly methods: LibraryMethods;
   readonly sessions: SessionTable;
@@ -271,8 +271,10 @@ export class LibraryStream implements StreamFilter {
 
   /** Never rejects: an error becomes a reply. */
   async #execute(request: Request, call: LibraryCall): Promise<Reply> {
-    const { methods, isStopping } = this.#shared;
-    if (isStopping()) return errorReplies.stopping(request.id);
+    const { methods, shutdown } = this.#shared;
+    if (shutdown.hasBegun) return errorReplies.stopping(request.id);
+
+    shutdown.callAccepted();
     try {
       if (!call.isWrite && request.method === METHODS.Range.number)
         return await this.#sendRange(request, call);
@@ -282,6 +284,8 @@ export class LibraryStream implements StreamFilter {
       return call.isWrite ? { ...TOO_LARGE, outcome: Outcome.unknown } : TOO_LARGE;
     } catch (error) {
       return toFailureReply(toFailure(error), call.isWrite);
+    } finally {
+      shutdown.callEnded();
     }
   }
 

@@ -33,7 +33,12 @@ export function processStrikes(context: FaultContext) {
       random.pick(context.everybody()).leap(random.exponential(random.pick([50, 2_000]))),
     'stop-node': (random: Random) =>
       (random.chance(0.5) ? context.leader(random) : random.pick(targets.nodes)).requestStop(),
-    'stop-proxy': (random: Random) => stopProxy(context, random),
+    'stop-proxy': (random: Random) => {
+      const stop = (): void => stopProxy(context, random);
+      // Half of the stops come during a failover.
+      if (random.chance(0.5)) crash(context.leader(random), random);
+      context.add(random.exponential(20), { type: 'poll', run: stop });
+    },
     'full-send-buffers': (random: Random) =>
       random.pick(targets.nodes).fillSendBuffers(random.exponential(500)),
     flood: (random: Random) =>

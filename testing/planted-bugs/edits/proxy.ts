@@ -1,6 +1,18 @@
 /** Bugs in the bookkeeping of the proxy, the admission and the client's session. */
 import { COURSES } from '#simulator/cluster/etcd-api/courses.js';
 import type { Edit } from './edit.js';
+import type { Course } from './worlds.js';
+
+const STOPS: Course = {
+  nodes: 3,
+  kinds: ['stop-proxy'],
+  fixed: {
+    ...COURSES.locks.fixed,
+    callersPerClient: 3,
+    thinkMs: 30,
+    etcdClients: { callers: 3, contenders: 2 },
+  },
+};
 
 export const PROXY_EDITS: readonly Edit[] = [
   {
@@ -70,5 +82,37 @@ export const PROXY_EDITS: readonly Edit[] = [
     wrong: '',
     symptom: 'each record is free again',
     course: 'over etcd',
+  },
+  {
+    name: 'a shutdown forgets the calls of the API',
+    file: 'services/proxy/shutdown.ts',
+    right: 'this.#openCalls + this',
+    wrong: 'this',
+    symptom: 'the calls that it has accepted',
+    course: STOPS,
+  },
+  {
+    name: 'a shutdown forgets the calls of envelope streams',
+    file: 'services/proxy/router.ts',
+    right: "this.#clients.countCalls('stream')",
+    wrong: '0',
+    symptom: 'the calls that it has accepted',
+    course: STOPS,
+  },
+  {
+    name: 'a shutdown refuses the requests of accepted calls',
+    file: 'services/proxy/router.ts',
+    right: "refuses = 'streams'",
+    wrong: "refuses = 'everybody'",
+    symptom: 'a stopping proxy serves the calls',
+    course: STOPS,
+  },
+  {
+    name: 'a shutdown waits for calls that have ended',
+    file: 'services/proxy/shutdown.ts',
+    right: 'this.#openCalls -= 1;',
+    wrong: '',
+    symptom: 'waits only for open calls',
+    course: STOPS,
   },
 ];

@@ -127,8 +127,8 @@ export class RunningProxy {
   readonly #backend: Backend & BackendStatus;
   readonly #services: BackendServices;
   readonly #clients: ClientStreams;
-  /** The back end's filter of each envelope stream, if the back end has filters. */
   readonly #streamClients = new Map<number, RouterClient>();
+  /** The back end's filter of each envelope stream, if the back end has filters. */
   readonly #streamFilters = new Map<number, StreamFilter>();
   readonly #upstream: Upstream;
   readonly #dashboardTransport: DashboardTransport;

@@ -7,6 +7,7 @@ export const EVENTS = [
   'lease revoked',
   'key deleted',
   'login renewed',
+  'new login gets no answer',
   'wait fails without a first connection',
   'timeout without a connection',
   'unknown write was applied',

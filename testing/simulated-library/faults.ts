@@ -31,6 +31,8 @@ export class ProgramFaults {
       this.#keepDown([...nodes, ...proxies], random.between(500, 5_000));
     }
 
+    for (const host of this.hosts) host.onLoginEnded = () => this.#disturbLogin(host);
+
     const strikes = [
       () => this.#pause(random.pick(this.hosts)),
       () => this.#deafen(random.pick(this.hosts), random.exponential(2_000)),
@@ -46,6 +48,13 @@ export class ProgramFaults {
     if (this.#random.chance(0.7)) host.freeze();
     else host.sleep();
     this.#endAfter(this.#random.between(100, 6_000), () => host.resume());
+  }
+
+  #disturbLogin(host: Host): void {
+    const world = this.#world;
+    if (world.now > world.plan.faultsMs || !this.#random.chance(0.3)) return;
+    world.note('new login gets no answer');
+    this.#deafen(host, this.#random.between(500, 5_000));
   }
 
   /** The host's requests still arrive, but it gets no answer. */

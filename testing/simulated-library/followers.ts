@@ -1,5 +1,5 @@
 /** Runs watches and mirrors, and compares what they show with the committed log. */
-import { RelevoError } from '#services/client/library/error.js';
+import { hasCode, RelevoError } from '#services/client/library/error.js';
 import type { Program } from './program.js';
 import { committedData, DATA } from './writes.js';
 
@@ -49,5 +49,6 @@ export async function mirror(program: Program): Promise<void> {
   program.followers.add(hasAll);
   const error = await new Promise<Error>((resolve) => copy.once('error', resolve));
   program.followers.delete(hasAll);
-  program.check('a mirror outlives an outage', program.setup === 'wrong password', error.message);
+  // A login also fails if the administrator sets the password while it is checked.
+  program.check('a mirror outlives an outage', hasCode(error, 'login-failed'), error.message);
 }

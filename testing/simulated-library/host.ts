@@ -1,4 +1,5 @@
 /** A simulated process that runs one program. It gives the library its clocks, its timers and its `Transport`. */
+import type { Reply } from '#core/envelope/frames.js';
 import type { Link, LinkEvents, Transport } from '#services/client/library/transport.js';
 import { Process, type Signal } from '#simulator/cluster/process.js';
 import type { Platform, Timer } from './globals.js';
@@ -18,6 +19,8 @@ export class Host extends Process implements Platform, Transport {
   isPunctual: boolean;
   /** Runs after each turn of the program. */
   afterTurn = (): void => undefined;
+  /** Runs when the program is about to learn that it must log in again. */
+  onLoginEnded = (): void => undefined;
 
   constructor(
     override readonly world: LibraryWorld,
@@ -127,7 +130,7 @@ export class Host extends Process implements Platform, Transport {
 
     if (signal.type === 'received') {
       for (const message of signal.messages)
-        if (message.type === 'replies') this.links.get(id)?.replies(message.replies);
+        if (message.type === 'replies') this.#receive(id, message.replies);
     } else if (signal.type === 'ended') {
       this.links.delete(id);
       events.lost('the stream ended', false);
@@ -135,6 +138,11 @@ export class Host extends Process implements Platform, Transport {
       this.connections += 1;
       events.connected(answer.welcome);
     }
+  }
+
+  #receive(stream: number, replies: readonly Reply[]): void {
+    if (replies.some(({ code }) => code === 'login-expired')) this.onLoginEnded();
+    this.links.get(stream)?.replies(replies);
   }
 
   protected boot(): void {

@@ -129,6 +129,7 @@ function planOf(seed: number): Plan {
       snapshotEntries: 1_000,
       snapshotQuietMs: 60_000,
       callTimeoutMs: 30_000,
+      queueTimeoutMs: random.pick([500, 500, 15_000]),
       sessionTimeoutMs: random.pick([3_000, 60_000]),
     },
   });

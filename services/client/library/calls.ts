@@ -99,22 +99,30 @@ export interface OpenWatch {
   cancel(): void;
 }
 
+/** A copy of a call's settings, for one attempt with one token. */
+type Attempt = { -readonly [Name in keyof CallSettings]: CallSettings[Name] };
+
+/** The time that a call has left after a new login. With a `requestId`, the write may have happened under this id. */
+export type Retry = Pick<CallSettings, 'timeoutMs' | 'requestId'>;
+
 /** The user of a client (`login.ts`). */
 export interface UserLogin {
   /** The auth token is undefined while authentication is not enabled. */
   readonly token: string | undefined;
-  /** Calls must wait for the first login (`first-login.ts`). It is null when that has succeeded. */
+  /** Calls must wait for the first login (`login-queue.ts`). It is null when that has succeeded. */
   readonly first: {
     /** Resolves with false if the timeout or the signal ends the wait. Rejects if the login fails. */
     wait(timeoutMs: number, signal: CancelSignal | undefined): Promise<boolean>;
   } | null;
   /**
-   * Calls `send` with the token. If the login has expired, it logs in again and retries, at most `loginsMax` times. If
-   * `send` gets a `requestId`, the write may have happened, and must be retried under this id.
+   * Calls `send` with the token. If the login has expired, it logs in again and retries, at most `loginsMax` times.
+   * The timeout and the signal also cover these logins. Otherwise a keep-alive could wait beyond the end of its lease.
    */
   withToken<Result>(
-    send: (token: string | undefined, requestId: RequestId | null) => Promise<Result>,
+    send: (token: string | undefined, retry: Retry | null) => Promise<Result>,
     loginsMax: number,
+    timeoutMs: number,
+    signal: CancelSignal | undefined,
   ): Promise<Result>;
 }
 
@@ -213,8 +221,8 @@ export class Calls {
     this.#endpoints = endpoints;
     this.#transport = transport;
     this.timeoutMs = timeoutMs;
-    // Each waiting update and each lease that is kept alive listens.
-    setMaxListeners(0, this.closed);
+    // Each waiting update, each lease that is kept alive, and each watch that waits for a login listens.
+    setMaxListeners(0, this.closed, this.closing);
     const seed = Math.floor(Math.random() * 2 ** 32);
     const config = {
       ...SESSION_DEFAULTS,
@@ -283,7 +291,7 @@ export class Calls {
     }
     if (login.first === null) return this.#callWithToken(login, request, settings, convert);
     if (!this.#acceptsAllCalls()) return Promise.reject(notSentError('closed', settings.requestId));
-    const call: Promise<Result> = this.#waitForLogin(login.first, settings)
+    const call: Promise<Result> = this.waitForLogin(login.first, settings)
       .then((timeoutMs) =>
         this.#callWithToken(login, request, { ...settings, timeoutMs, isEarly: true }, convert),
       )
@@ -293,15 +301,15 @@ export class Calls {
   }
 
   /** Resolves with the milliseconds that the call has left. */
-  async #waitForLogin(
-    first: NonNullable<UserLogin['first']>,
-    settings: CallSettings,
+  async waitForLogin(
+    queue: NonNullable<UserLogin['first']>,
+    settings: Pick<CallSettings, 'timeoutMs' | 'requestId' | 'signal'>,
   ): Promise<number> {
     const { signal, requestId } = settings;
     const timeoutMs = settings.timeoutMs > 0 ? settings.timeoutMs : this.timeoutMs;
     const endsAt = performance.now() + timeoutMs;
     try {
-      if (await first.wait(timeoutMs, signal)) return Math.max(1, endsAt - performance.now());
+      if (await queue.wait(timeoutMs, signal)) return Math.max(1, endsAt - performance.now());
     } catch (error) {
       throw error instanceof RelevoError ? withRequestId(error, requestId) : error;
     }
@@ -318,10 +326,14 @@ export class Calls {
     settings: CallSettings,
     convert: (done: Done) => Result,
   ): Promise<Result> {
-    return login.withToken((token, retryId) => {
-      const overrides = { caller: { token }, requestId: retryId ?? settings.requestId };
-      return this.#enqueueCall(request, Object.assign({}, settings, overrides), convert);
-    }, LOGINS_PER_CALL_MAX);
+    const send = (token: string | undefined, retry: Retry | null): Promise<Result> => {
+      const attempt: Attempt = Object.assign({}, settings, retry);
+      attempt.caller = { token };
+      attempt.requestId ??= settings.requestId;
+      return this.#enqueueCall(request, attempt, convert);
+    };
+    const timeoutMs = settings.timeoutMs > 0 ? settings.timeoutMs : this.timeoutMs;
+    return login.withToken(send, LOGINS_PER_CALL_MAX, timeoutMs, settings.signal);
   }
 
   #enqueueCall<Result>(

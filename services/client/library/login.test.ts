@@ -1,3 +1,4 @@
+import { jest } from '@jest/globals';
 import {
   emptyReply,
   failure,
@@ -9,6 +10,7 @@ import {
 } from '#core/envelope/frames.js';
 import { encode } from '#core/protobuf/index.js';
 import { AuthenticateResponse, PutResponse } from '#proto/generated/messages.js';
+import { withSteppedClock } from '../cli/testing/stepped-clock.js';
 import { Relevo, type Transport } from '../index.js';
 
 const WELCOME = {
@@ -35,11 +37,13 @@ async function connect(
   outcome: Outcome,
   loginsMax: number,
   loginOutcome: Outcome = Outcome.refused,
+  onNewLogin?: () => void,
 ) {
   const writes: Request[] = [];
   let logins = 0;
   const answer = (request: Request): Reply => {
     if (request.kind === RequestKind.login) {
+      if (logins > 0) onNewLogin?.();
       if (++logins > loginsMax) return failure(request.id, loginOutcome, 'login-failed', '');
       return ok(request, encode(AuthenticateResponse, { header, token: `token ${logins}` }));
     }
@@ -97,3 +101,25 @@ test('a step of `auth.enable` that is not done leaves the outcome of the whole u
   });
   await relevo.close();
 });
+
+test('the signal of a call ends its wait for a new login', async () => {
+  const controller = new AbortController();
+  const { relevo } = await connect(Outcome.refused, 1, Outcome.refused, () => controller.abort());
+  const put = relevo.put('a', '1', { signal: controller.signal });
+  await expect(put).rejects.toMatchObject({ code: 'cancelled', outcome: 'not-done' });
+  await relevo.close();
+});
+
+test('the timeout of a call ends its wait for a new login', () =>
+  withSteppedClock(async () => {
+    const { relevo } = await connect(Outcome.unknown, 2, Outcome.refused, () =>
+      jest.advanceTimersByTime(100),
+    );
+    const put = relevo.put('a', '1', { timeoutMs: 100 });
+    await expect(put).rejects.toMatchObject({
+      code: 'timeout',
+      outcome: 'unknown',
+      requestId: '7:1',
+    });
+    await relevo.close();
+  }));

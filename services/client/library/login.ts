@@ -2,12 +2,13 @@
  * Holds the auth token of a client. When the token expires, the client logs in again and retries the call
  * transparently.
  */
+import { performance } from 'node:perf_hooks';
 import { ANONYMOUS } from '#core/envelope/frames.js';
 import { callMethod } from './call-method.js';
-import type { Calls, CallSettings, UserLogin } from './calls.js';
+import type { Calls, CallSettings, CancelSignal, Retry, UserLogin } from './calls.js';
 import type { RequestId } from '../session/session-types.js';
-import { asNotDone, hasCode, RelevoError } from './error.js';
-import { FirstLogin } from './first-login.js';
+import { hasCode, RelevoError } from './error.js';
+import { LoginQueue } from './login-queue.js';
 import { parseRequestId } from './results.js';
 import type { User } from './types.js';
 
@@ -34,14 +35,16 @@ async function logIn(
 export class Login implements UserLogin {
   readonly #user: User;
   readonly #calls: Calls;
+  readonly #queue: LoginQueue;
   token: string | undefined;
-  first: FirstLogin | null;
+  first: LoginQueue | null;
   #pendingRenewal: Promise<void> | null = null;
 
   constructor(user: User, calls: Calls) {
     this.#user = user;
     this.#calls = calls;
-    this.first = new FirstLogin((signal) => this.renew(signal), calls.closing);
+    this.#queue = new LoginQueue((signal) => this.renew(signal), calls);
+    this.first = this.#queue;
   }
 
   /** Gets a new token. Concurrent callers share one request. Rejects with `login-failed` for wrong credentials. */
@@ -56,14 +59,17 @@ export class Login implements UserLogin {
   }
 
   async withToken<Result>(
-    send: (token: string | undefined, requestId: RequestId | null) => Promise<Result>,
+    send: (token: string | undefined, retry: Retry | null) => Promise<Result>,
     loginsMax: number,
+    timeoutMs: number,
+    signal: CancelSignal | undefined,
   ): Promise<Result> {
+    const endsAt = performance.now() + timeoutMs;
     let requestId: RequestId | null = null;
     for (let logins = 0; ; logins++) {
       const { token } = this;
       try {
-        return await send(token, requestId);
+        return await send(token, logins === 0 ? null : retryUntil(endsAt, requestId));
       } catch (error) {
         if (!(error instanceof RelevoError) || !LOGIN_REQUIRED_CODES.has(error.code)) throw error;
         // An earlier attempt may have been carried out. Then only the request id keeps the write from happening twice.
@@ -72,11 +78,12 @@ export class Login implements UserLogin {
         if (mayBeApplied) requestId = parseRequestId(error.requestId ?? '');
         // Another call may have renewed the token meanwhile.
         if (this.token !== token) continue;
-        await this.renew().catch((failure: unknown) => {
-          // A failed login must not hide that the write may have happened.
-          throw mayBeApplied ? error : asNotDone(failure, 'the client could not log in');
-        });
+        await this.#calls.waitForLogin(this.#queue, { ...retryUntil(endsAt, requestId), signal });
       }
     }
   }
+}
+
+function retryUntil(endsAt: number, requestId: RequestId | null): Retry {
+  return { timeoutMs: Math.max(1, endsAt - performance.now()), requestId };
 }

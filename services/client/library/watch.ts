@@ -81,11 +81,17 @@ export class Watch implements Watcher {
     try {
       if (calls.login?.first) await this.#waitForLogin(calls);
       // The server ends a watch with a result only if its next change is compacted.
-      const result = await (calls.login?.withToken(follow, /* loginsMax */ Infinity) ?? follow());
+      const result = await (calls.login?.withToken(
+        follow,
+        /* loginsMax */ Infinity,
+        /* timeoutMs */ Infinity,
+        calls.closing,
+      ) ?? follow());
       this.oldestRevision = decodeResponse(WatchResponse, result).compactRevision;
       this.#finish(compactedError(this.oldestRevision));
     } catch (error) {
-      if (wasOpenAtStart && isClosing() && hasCode(error, 'closed')) this.#stop();
+      const isEnded = hasCode(error, 'closed') || hasCode(error, 'cancelled');
+      if (wasOpenAtStart && isClosing() && isEnded) this.#stop();
       else this.#finish(error as Error);
     }
   }

@@ -47,7 +47,7 @@ export function shouldRetryWatch(
 }
 
 /**
- * Whether a caller goes on waiting after a failed attempt of the first login. All callers share an attempt, so its
+ * Whether a caller goes on waiting after a failed attempt to log in. All callers share an attempt, so its
  * timeout is not theirs. A watch has no timeout (`timeoutMs` is Infinity), and outlives any outage.
  */
 export function shouldRetryLogin(

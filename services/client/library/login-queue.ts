@@ -1,10 +1,10 @@
 /**
- * Holds the calls of a new client until it has logged in. Without a token, they could run as the user of the client's
- * certificate. They share one request, but each has its own timeout and signal.
+ * Holds calls until their client has logged in, for the first time or again. Without a token, they could run as the
+ * user of the client's certificate. They share one request, but each has its own timeout and signal.
  */
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { shouldRetryLogin } from '../session/retry-policy.js';
-import type { CancelSignal } from './calls.js';
+import type { Calls, CancelSignal } from './calls.js';
 import { asNotDone, RelevoError } from './error.js';
 
 const RETRY_MS = 200;
@@ -14,16 +14,18 @@ interface Waiter {
   readonly settle: (result: boolean | Error) => void;
 }
 
-export class FirstLogin {
+export class LoginQueue {
   readonly #logIn: (signal: AbortSignal) => Promise<void>;
   readonly #waiters = new Set<Waiter>();
   readonly #closing: AbortSignal;
+  readonly #closed: AbortSignal;
   /** Cancels the current attempt. It is null if nothing runs. */
   #attempt: AbortController | null = null;
 
-  constructor(logIn: (signal: AbortSignal) => Promise<void>, closing: AbortSignal) {
+  constructor(logIn: (signal: AbortSignal) => Promise<void>, { closing, closed }: Calls) {
     this.#logIn = logIn;
     this.#closing = closing;
+    this.#closed = closed;
     closing.addEventListener('abort', () => this.#cancelIfUseless());
   }
 
@@ -65,7 +67,7 @@ export class FirstLogin {
           if (error instanceof RelevoError && shouldRetryLogin(error, timeoutMs)) continue;
           settle(asNotDone(error, 'the client could not log in') as Error);
         }
-        await sleepUnlessAborted(RETRY_MS, signal);
+        await sleepUnlessAborted(RETRY_MS, signal, this.#closed);
       }
     }
     this.#attempt = null;

@@ -6,6 +6,7 @@ import { PROMISE_EDITS } from './edits/promises.js';
 import { DECISION_EDITS } from './edits/decisions.js';
 import { RARE_PATH_EDITS } from './edits/rare-paths.js';
 import { REST_EDITS } from './edits/rest.js';
+import { LIBRARY_EDITS } from './edits/library.js';
 import { plant, type Edit } from './edits/edit.js';
 import { violationOf } from './edits/worlds.js';
 
@@ -17,6 +18,7 @@ const EDITS = [
   PROMISE_EDITS,
   DECISION_EDITS,
   RARE_PATH_EDITS,
+  LIBRARY_EDITS,
 ];
 
 /** Each bug shows in one of five seeds or more. So a change that gives the seeds other runs stays below this limit. */
@@ -27,7 +29,7 @@ async function find(edit: Edit): Promise<number> {
   const planted = await plant(edit);
   const others: string[] = [];
   for (let seed = 1; seed <= SEEDS_MAX; seed++) {
-    const violation = planted.violationOf(seed, edit.course);
+    const violation = await planted.violationOf(seed, edit.course);
     if (violation?.includes(edit.symptom) === true) return seed;
     if (violation !== null) others.push(`seed ${seed}: ${violation}`);
   }
@@ -36,5 +38,5 @@ async function find(edit: Edit): Promise<number> {
 
 test.each(EDITS.flat())('$name: a seed fails, and passes with the right code', async (edit) => {
   expect(edit.symptom).not.toBe('');
-  expect(violationOf(await find(edit), edit.course)).toBeNull();
+  expect(await violationOf(await find(edit), edit.course)).toBeNull();
 });

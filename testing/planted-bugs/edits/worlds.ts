@@ -2,11 +2,13 @@
 import { run, type PlanOverrides } from '#simulator/cluster/index.js';
 import { etcdWire } from '#simulator/over-etcd/wire.js';
 import { runOverEtcd } from '#simulator/over-etcd/world.js';
+import { runLibrary } from '#testing/simulated-library/run.js';
 
-export type Course = PlanOverrides | 'over etcd';
+export type Course = PlanOverrides | 'over etcd' | 'library';
 
 /** Runs one seed. Returns the report of the violation, or null. */
-export function violationOf(seed: number, course: Course = {}): string | null {
+export async function violationOf(seed: number, course: Course = {}): Promise<string | null> {
+  if (course === 'library') return (await runLibrary(seed)).violation;
   if (course === 'over etcd') return runOverEtcd(seed, { wire: etcdWire, note: () => undefined });
   const { failure } = run(seed, course);
   // The stack is left out, because the name of a function could match a symptom.

@@ -26,7 +26,7 @@ test('a wrong address is named', () => {
   }
   expect(() => parseEndpoints('https://ada:secret@a:1')).toThrow("'https://...@a:1'");
   expect(() => parseEndpoints([])).toThrow(/at least one/);
-  expect(() => parseEndpoints(2379 as never)).toThrow(/as text/);
+  expect(() => parseEndpoints(2379)).toThrow(/as text/);
 });
 
 test('a URL never turns TLS off', async () => {

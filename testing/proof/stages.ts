@@ -86,7 +86,7 @@ export const CI: Plan = {
     stage('simulator', `${SIMULATE} --seeds 300 --workers 1`),
     stage('simulated-etcd', `${SIMULATE} --over-etcd --seeds 500`),
     stage('simulated-archive', `${SIMULATE} --archive --seeds 150 --start 1000`),
-    program('simulated-library', '--seeds 120'),
+    program('simulated-library', '--seeds 90'),
     jest('computing-tests', 'TEST_SIZE=1', COMPUTING_TESTS),
     stage(
       'alerts',

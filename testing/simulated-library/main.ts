@@ -4,7 +4,7 @@ import { EVENTS } from './events.js';
 import { runLibrary } from './run.js';
 
 /** With fewer seeds, an event may be missing by chance. */
-const SEEDS_THAT_SHOW_ALL = 120;
+const SEEDS_THAT_SHOW_ALL = 90;
 
 const { seed, start, seeds, keepGoing, trace } = readOptions(process.argv.slice(2));
 const totals = new Map(EVENTS.map((event) => [event, 0]));

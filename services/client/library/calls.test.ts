@@ -1,5 +1,6 @@
 /** A caller that reads a long answer message by message, over a link that the test plays. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { jest } from '@jest/globals';
 import { emptyReply, Outcome, RequestKind, type Request } from '#core/envelope/frames.js';
 import { Calls, DEFAULT_CALL, type MessageReader } from './calls.js';
 import { Relevo } from './relevo.js';
@@ -119,4 +120,25 @@ test('a watch gets its messages before its result, and no event after it is canc
   await nextTurn();
   calls.abort();
   expect(seen).toEqual(['kept message', 'cancelled message', 'kept result']);
+});
+
+test('a client that wakes up with a lost connection leaves no link open', async () => {
+  const links = new Set<LinkEvents>();
+  const dial = (_: string, events: LinkEvents) => {
+    links.add(events);
+    return { send: () => undefined, close: () => void links.delete(events) };
+  };
+  const calls = new Calls(['one', 'other'], { dial }, 5_000);
+  const connected = calls.connect(undefined);
+  const [first] = links;
+  first?.connected(WELCOME);
+  await connected;
+
+  const wallClock = jest.spyOn(Date, 'now').mockReturnValue(Date.now() + 3_600_000);
+  links.clear();
+  first?.lost('connection reset', false);
+  wallClock.mockRestore();
+
+  calls.abort();
+  expect(links.size).toBe(0);
 });

@@ -602,13 +602,18 @@ export class Calls {
   }
 
   #handle(event: SessionEvent): void {
+    this.#session.handle(event, this.#catchUp());
+    this.#armTimer();
+  }
+
+  /** Tells the session about the new calls and about a sleep, which precede the current event. Returns the time. */
+  #catchUp(): number {
     this.#flushNewCalls();
     const now = performance.now();
     const clockOffsetMs = Date.now() - now;
     if (hasSlept(this.#clockOffsetMs, clockOffsetMs)) this.#session.handle({ type: 'woke' }, now);
     this.#clockOffsetMs = clockOffsetMs;
-    this.#session.handle(event, now);
-    this.#armTimer();
+    return now;
   }
 
   /** An early tick does no harm, so the current timer is replaced only if it would fire too late. */
@@ -672,8 +677,12 @@ export class Calls {
   }
 
   #loseConnection(reason: string, rejected: boolean): void {
-    this.#connection = { name: 'down' };
-    this.#handle({ type: 'lost', reason, rejected });
+    const down: Connection = { name: 'down' };
+    this.#connection = down;
+    const now = this.#catchUp();
+    // After a sleep, the session has just dialled again. If it took that link for lost, nothing would close the link.
+    if (this.#connection === down) this.#session.handle({ type: 'lost', reason, rejected }, now);
+    this.#armTimer();
     for (const wait of this.#connectWaits) wait.onLost(reason, rejected);
   }
 

@@ -25,6 +25,9 @@ export function recount({ name }: Process, checkInvariants: () => void): void {
     checkInvariants();
   } catch (error) {
     if (!(error instanceof RuleBroken)) throw error;
-    throw new PropertyBroken('recount', `${name} breaks this rule: ${error.message}`);
+    const broken = new PropertyBroken('recount', `${name} breaks this rule: ${error.message}`);
+    // Only the first stack leads to the class that has the rule.
+    broken.stack = (error.stack ?? '').replace(/.*/, () => String(broken));
+    throw broken;
   }
 }

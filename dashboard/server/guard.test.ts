@@ -9,7 +9,6 @@ const CONFIG: DashboardConfig = {
   control: true,
   supervisorSocket: null,
 };
-const NO_QUERY = new URLSearchParams();
 
 const asked = (headers: Record<string, string>): IncomingMessage =>
   ({ headers: { host: 'localhost:8080', ...headers } }) as unknown as IncomingMessage;
@@ -54,20 +53,29 @@ describe('R62 who may ask', () => {
 });
 
 describe('who may look', () => {
-  test('everybody on this machine, where nobody else reaches it', () => {
-    expect(here().checkRead(asked({}), NO_QUERY)).toBeNull();
+  test.each([here(), forAll()])('with a token, only a viewer who sends it (%#)', (guard) => {
+    expect(guard.checkRead(asked({}))?.status).toBe(401);
+    expect(guard.checkRead(asked({ 'x-dashboard-token': 'secreT' }))?.status).toBe(401);
+    expect(guard.checkRead(asked({ 'x-dashboard-token': 'secret' }))).toBeNull();
+    expect(guard.checkRead(asked({ authorization: 'Bearer secret' }))).toBeNull();
   });
 
-  test('elsewhere the token alone, in a header or in the query', () => {
-    const guard = forAll();
-    expect(guard.checkRead(asked({}), NO_QUERY)?.status).toBe(401);
-    expect(guard.checkRead(asked({}), new URLSearchParams({ token: 'secreT' }))?.status).toBe(401);
-    expect(guard.checkRead(asked({}), new URLSearchParams({ token: 'secret' }))).toBeNull();
-    expect(guard.checkRead(asked({ authorization: 'Bearer secret' }), NO_QUERY)).toBeNull();
+  test.each(['LOCALHOST', '127.0.0.1:8080', '[::1]:8080'])('without a token, %s', (host) => {
+    expect(here({ token: null }).checkRead(asked({ host }))).toBeNull();
+  });
+
+  test.each([
+    ['another name', asked({ host: 'relevo.example' })],
+    ['a forwarded address', asked({ 'x-forwarded-for': '127.0.0.1' })],
+    ['the HTTP version of nginx', Object.assign(asked({}), { httpVersion: '1.0' })],
+  ])('without a token, nobody behind a reverse proxy: %s', (_what, request) => {
+    const denial = here({ token: null }).checkRead(request);
+    expect(denial?.status).toBe(403);
+    expect(denial?.text).toContain('reverse proxy');
   });
 
   test('nobody elsewhere, if there is no token', () => {
-    const denial = forAll({ token: null }).checkRead(asked({}), NO_QUERY);
+    const denial = forAll({ token: null }).checkRead(asked({}));
     expect(denial?.status).toBe(403);
     expect(denial?.text).toContain('DASHBOARD_TOKEN');
   });
@@ -102,7 +110,10 @@ describe('R62 who may act', () => {
 });
 
 test('with TLS, this machine needs the token too', () => {
+  const withoutToken = new Guard({ ...CONFIG, token: null }, '127.0.0.1', true);
+  expect(withoutToken.checkRead(asked({}))?.status).toBe(403);
+
   const guard = new Guard(CONFIG, '127.0.0.1', true);
-  expect(guard.checkRead(asked({}), NO_QUERY)?.status).toBe(401);
-  expect(guard.checkRead(asked({ 'x-dashboard-token': 'secret' }), NO_QUERY)).toBeNull();
+  expect(guard.checkRead(asked({}))?.status).toBe(401);
+  expect(guard.checkRead(asked({ 'x-dashboard-token': 'secret' }))).toBeNull();
 });

@@ -1,7 +1,8 @@
 /**
  * Decides which HTTP requests the dashboard's server allows. Another web site could send requests from the browser of
  * an authorised user (cross-site request forgery). So the guard checks the host name and the origin of each request,
- * and a change also needs a token that no other site knows. Each check returns null if the request is allowed.
+ * and the API also needs a token that no other site knows. A proxy without a token allows only reads from its own
+ * machine. Each check returns null if the request is allowed.
  */
 import { timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
@@ -39,15 +40,14 @@ export class Guard {
     return this.#checkCrossSite(request);
   }
 
-  /** Whether a viewer needs the token even to read. */
+  /** Whether even a viewer on this machine needs the token to read. */
   get readsNeedToken(): boolean {
-    return !this.#isLoopback || this.#hasTls;
+    return this.#config.token !== null || !this.#isLoopback || this.#hasTls;
   }
 
-  checkRead(request: IncomingMessage, query: URLSearchParams): Denial | null {
-    if (!this.readsNeedToken) return null;
-    // An EventSource can't set headers, so the token may be in the query.
-    return this.#checkToken(request, query.get('token'));
+  checkRead(request: IncomingMessage): Denial | null {
+    if (!this.readsNeedToken && looksLocal(request)) return null;
+    return this.#checkToken(request);
   }
 
   checkWrite(request: IncomingMessage): Denial | null {
@@ -60,20 +60,19 @@ export class Guard {
     const { 'sec-fetch-site': site, origin } = request.headers;
     // `checkOrigin` allows navigations from other sites. Such a request must not change anything.
     if (origin === undefined && site !== undefined && site !== 'same-origin') return CROSS_SITE;
-    return this.#checkToken(request, null);
+    return this.#checkToken(request);
   }
 
-  #checkToken({ headers }: IncomingMessage, queryToken: string | null): Denial | null {
+  #checkToken({ headers }: IncomingMessage): Denial | null {
     const { token } = this.#config;
     if (token === null) {
       const text =
-        'the dashboard needs a token, because the proxy uses TLS or other machines can reach it; set DASHBOARD_TOKEN';
+        'the dashboard needs a token behind a reverse proxy, with TLS, or if other machines can reach it; set DASHBOARD_TOKEN';
       return { status: 403, text };
     }
     const headerValue =
       headers['x-dashboard-token'] ?? /^Bearer (.+)$/.exec(headers.authorization ?? '')?.[1];
-    const presented = queryToken ?? String(headerValue ?? '');
-    if (matchesToken(presented, token)) return null;
+    if (matchesToken(String(headerValue ?? ''), token)) return null;
     const text =
       'the token is missing or wrong; open the complete address of the dashboard, or add #token= and the value of DASHBOARD_TOKEN';
     return { status: 401, text };
@@ -104,6 +103,18 @@ const CROSS_SITE: Denial = {
   status: 403,
   text: 'the request comes from another web page; only the dashboard of this proxy may send it',
 };
+
+const FORWARDING_HEADERS = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host', 'x-real-ip'];
+
+/**
+ * Whether the request has a local name, and no sign of a reverse proxy. The address of the connection does not tell,
+ * because a reverse proxy on this machine connects from loopback. By default, nginx even sends a local name and adds no
+ * header. But it uses HTTP/1.0, which no browser does.
+ */
+function looksLocal({ headers, httpVersion }: IncomingMessage): boolean {
+  const isForwarded = httpVersion === '1.0' || FORWARDING_HEADERS.some((name) => name in headers);
+  return !isForwarded && isLoopback(hostOf(headers.host ?? '').toLowerCase());
+}
 
 /** Compares in constant time, to prevent timing attacks. */
 function matchesToken(presented: string, token: string): boolean {

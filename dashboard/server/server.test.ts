@@ -35,7 +35,7 @@ const member = {
 function createDashboard(settings: Record<string, string>, viewers?: EtcdViewers): DashboardServer {
   return new DashboardServer({
     config: loadProxyConfig([], { ...SETTINGS, ...settings }, 'missing'),
-    hasTls: true,
+    hasTls: false,
     viewers,
     clientPort: { endpoints: [] },
     nodes: () => [],

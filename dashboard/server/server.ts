@@ -181,14 +181,14 @@ export class DashboardServer {
     this.#streams.close();
   }
 
-  #checkAccess(request: IncomingMessage, { pathname, searchParams }: URL): Denial | null {
+  #checkAccess(request: IncomingMessage, { pathname }: URL): Denial | null {
     // The static files and /api/about need no dashboard token, because the browser needs them to start.
     if (!pathname.startsWith('/api/') || pathname === '/api/about') return null;
     const [, , route = ''] = pathname.split('/');
     if (this.#isOverEtcd && NODE_ROUTES.has(route)) return { status: 403, text: ONLY_ETCD };
     const isWrite = WRITE_ROUTES.has(route) || this.#dataApi.isWrite(pathname);
     if (isWrite) return this.#guard.checkWrite(request);
-    return this.#guard.checkRead(request, searchParams);
+    return this.#guard.checkRead(request);
   }
 
   #answerStaticFile({ request: { method }, response, url }: Exchange): void {
@@ -247,9 +247,9 @@ export class DashboardServer {
     else sendText(response, 404, "the dashboard's API has no such path");
   }
 
-  #publicAbout({ request, url }: Exchange) {
+  #publicAbout({ request }: Exchange) {
     const { control, token } = this.#options.config.dashboard;
-    const isRefused = this.#guard.checkRead(request, url.searchParams) !== null;
+    const isRefused = this.#guard.checkRead(request) !== null;
     return {
       control,
       seesCluster: false,

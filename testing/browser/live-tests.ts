@@ -67,11 +67,10 @@ export function testControls(): void {
     await watched.end();
   });
 
-  test('without the token nothing can be done', async () => {
+  test('without the token nothing can be seen or done', async () => {
     const { origin } = await sharedSite();
     const watched = await open(origin);
-    await watched.leader();
-    await watched.page.getByText('the token is missing').waitFor();
+    await watched.page.getByText('This dashboard needs a token').waitFor();
     await watched.page.keyboard.press('1');
     const controls = watched.page.locator('.actions, .link-reach, .matrix button:enabled');
     expect(await controls.count()).toBe(0);
@@ -151,7 +150,7 @@ export function testCopies(): void {
     const saving = watched.page.waitForEvent('download');
     await watched.press('save');
     const file = await (await saving).path();
-    const other = await open(site.origin);
+    const other = await live(site);
     await other.showDetails();
     await other.page.locator('input[type=file]').setInputFiles(file);
     await other.page.getByRole('heading', { name: 'recording' }).waitFor();

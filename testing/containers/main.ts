@@ -144,7 +144,8 @@ async function checkCommands(): Promise<void> {
 }
 
 async function checkDashboard({ origin, hash }: URL): Promise<void> {
-  assert.equal((await fetch(`${origin}/api/state?${hash.slice(1)}`)).status, 200);
+  const headers = { 'x-dashboard-token': hash.replace('#token=', '') };
+  assert.equal((await fetch(`${origin}/api/state`, { headers })).status, 200);
   assert.equal((await fetch(`${origin}/api/state`)).status, 401);
 }
 

@@ -299,11 +299,13 @@ describe('a proxy', () =>
         await until('the member has users', async () => !(await answers(address)));
       }
       const login = await fetch(`http://127.0.0.1:${proxy.httpPort}/api/v3/auth/authenticate`, {
+        headers: { 'x-dashboard-token': token },
         method: 'POST',
         body: JSON.stringify({ name: 'root', password: 'secret' }),
       });
       const { token: root } = (await login.json()) as { token: string };
       const read = await fetch(`http://127.0.0.1:${proxy.httpPort}/api/v3/kv/range`, {
+        headers: { 'x-dashboard-token': token },
         method: 'POST',
         body: JSON.stringify({ key: btoa('a') }),
       });

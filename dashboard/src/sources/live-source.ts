@@ -72,12 +72,7 @@ export class LiveSource implements Source {
 
   /** Why the data browser cannot change keys, or null if it can. */
   get dataReadOnlyReason(): string | null {
-    if (!this.about.control) return t('read-only: the setting CONTROL of the proxy is off');
-    return this.api.dashboardToken === null
-      ? t(
-          'read-only: the token is missing. Open the complete address of the dashboard, or add #token= and the value of DASHBOARD_TOKEN',
-        )
-      : null;
+    return this.about.control ? null : t('read-only: the setting CONTROL of the proxy is off');
   }
 
   async applyAction(action: Action): Promise<ActionAnswer> {

@@ -1,6 +1,6 @@
 /**
  * The HTTP client for the proxy that serves the dashboard. It adds two credentials to each request: the dashboard's
- * token, which allows changes, and the user's login to the cluster, which it renews when it expires.
+ * token, and the user's login to the cluster, which it renews when it expires.
  */
 import { signal } from '@preact/signals';
 import { t } from '../texts/translations.js';

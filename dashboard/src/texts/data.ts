@@ -240,11 +240,6 @@ export const DATA_TEXTS = {
     'solo lectura: el ajuste CONTROL del proxy está desactivado',
     'lecture seule : le réglage CONTROL du proxy est désactivé',
   ],
-  'read-only: the token is missing. Open the complete address of the dashboard, or add #token= and the value of DASHBOARD_TOKEN':
-    [
-      'solo lectura: falta el código de acceso. Abra la dirección completa del panel, o añada #token= y el valor de DASHBOARD_TOKEN',
-      'lecture seule : le jeton manque. Ouvrez l’adresse complète du tableau de bord, ou ajoutez #token= et la valeur de DASHBOARD_TOKEN',
-    ],
   'This dashboard needs a token': [
     'Este panel necesita un código de acceso',
     'Ce tableau de bord demande un jeton',
@@ -260,10 +255,10 @@ export const DATA_TEXTS = {
     'Le proxy n’accepte pas ce jeton.',
   ],
   'open the dashboard': ['abrir el panel', 'ouvrir le tableau de bord'],
-  'The proxy is running, but it has no token yet. It needs one because other machines can reach it, or because it uses TLS.':
+  'The proxy is running, but it has no token yet. It needs one behind a reverse proxy, with TLS, or if other machines can reach it.':
     [
-      'El proxy funciona, pero aún no tiene código. Lo necesita porque otras máquinas pueden conectarse a él, o porque usa TLS.',
-      'Le proxy fonctionne, mais il n’a pas encore de jeton. Il en faut un parce que d’autres machines peuvent le joindre, ou parce qu’il utilise TLS.',
+      'El proxy funciona, pero aún no tiene código. Lo necesita si está detrás de un proxy inverso, si usa TLS o si otras máquinas pueden conectarse a él.',
+      'Le proxy fonctionne, mais il n’a pas encore de jeton. Il en faut un derrière un proxy inverse, avec TLS, ou si d’autres machines peuvent le joindre.',
     ],
   'Run this on the host of the proxy, beside its file .env:': [
     'Ejecute esto en la máquina del proxy, junto a su archivo .env:',

@@ -51,14 +51,15 @@ export const PROXY_SETTINGS = {
   dashboardToken: optionalSetting('DASHBOARD_TOKEN', {
     default: 'none',
     description:
-      'The secret of the dashboard: 16 to 200 letters, digits, dashes or underscores. It is required if other ' +
-      'machines can reach the dashboard, or with TLS. The dashboard then asks for it.',
+      'The secret of the dashboard: 16 to 200 letters, digits, dashes or underscores. If it is set, each viewer ' +
+      'needs it. It is required behind a reverse proxy, with TLS, or if other machines can reach the dashboard.',
     parser: parsers.token,
   }),
   dashboardHosts: setting('DASHBOARD_HOSTS', {
     default: 'localhost',
     description:
-      'The host names under which a browser may open the dashboard. The IP addresses of this machine always work.',
+      'The host names under which a browser may open the dashboard. The IP addresses of this machine always work. ' +
+      'A name other than localhost requires DASHBOARD_TOKEN.',
     parser: parsers.hosts,
   }),
   control: setting('CONTROL', {

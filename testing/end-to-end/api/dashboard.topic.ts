@@ -16,11 +16,17 @@ interface Answer {
   readonly headers: Readonly<Record<string, unknown>>;
 }
 
+/** The header with the dashboard's token, if the proxy has one. */
+function tokenHeader(cluster: Cluster): Record<string, string> {
+  const token = cluster.process('proxy').settings.environment['DASHBOARD_TOKEN'];
+  return token === undefined ? {} : { 'x-dashboard-token': token };
+}
+
 /** fetch() does not allow setting Host and Origin. */
 function ask(
   cluster: Cluster,
   path: string,
-  headers: Readonly<Record<string, string>> = {},
+  headers: Readonly<Record<string, string>> = tokenHeader(cluster),
   body?: string,
 ): Promise<Answer> {
   const port = cluster.proxies[0]?.httpPort ?? 0;
@@ -127,6 +133,7 @@ describe('a dashboard that may act', () => {
       `http://127.0.0.1:${cluster.proxies[0]?.httpPort}/api/v3/kv/range`,
       {
         method: 'POST',
+        headers: tokenHeader(cluster),
         body: JSON.stringify({ key: btoa('y') }),
       },
     );

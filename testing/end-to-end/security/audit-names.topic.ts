@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { sharedCluster, until } from '../fixture.js';
-import { auditLogOf, DASHBOARD_TOKEN, ROOT, WITH_USERS } from './clusters.js';
+import { auditLogOf, ROOT, WITH_USERS } from './clusters.js';
+import { DASHBOARD_TOKEN } from './ways-in.js';
 
 const VIEWER = { name: 'viewer', password: 'password of viewer' };
 

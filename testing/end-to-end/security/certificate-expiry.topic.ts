@@ -4,7 +4,7 @@ import { CertificateDirectory } from '#runtime/tls/authority/index.js';
 import { DAY_MS, TERMS } from '#runtime/tls/testing/certificates.js';
 import { afterTest, ownCluster, relevo as command, until } from '../fixture.js';
 import { logOf, pageOf } from '../processes.js';
-import { DASHBOARD_TOKEN } from './clusters.js';
+import { DASHBOARD_TOKEN } from './ways-in.js';
 
 test('certificates announce their end, and the advice ends the warning', async () => {
   const { cluster, relevo, directory, environment } = await ownCluster({

@@ -5,7 +5,7 @@ import { CertificateDirectory } from '#runtime/tls/authority/index.js';
 import { TERMS } from '#runtime/tls/testing/certificates.js';
 import type { Cluster } from '#tools/cluster/index.js';
 import type { Fixture, SharedOptions } from '../fixture.js';
-import { OTHER, OWN } from './ways-in.js';
+import { DASHBOARD_TOKEN, OTHER, OWN } from './ways-in.js';
 
 export const ROOT = { name: 'root', password: 'password of root' };
 /** May read and write `app/`. */
@@ -13,7 +13,6 @@ export const ADA = { name: 'ada', password: 'password of ada' };
 /** May read `app/`. */
 export const READER = { name: 'reader', password: 'password of reader' };
 
-export const DASHBOARD_TOKEN = 'the-token-of-this-dashboard-0123456789';
 const DASHBOARD = { CONTROL: 'true', DASHBOARD_TOKEN };
 /** All processes write to it. The path is relative to their working directory. */
 const AUDIT_LOG = 'audit.jsonl';

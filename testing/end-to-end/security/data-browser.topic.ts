@@ -2,7 +2,8 @@
 import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import { sharedCluster, type Fixture } from '../fixture.js';
-import { DASHBOARD_TOKEN, WITHOUT_USERS } from './clusters.js';
+import { WITHOUT_USERS } from './clusters.js';
+import { DASHBOARD_TOKEN } from './ways-in.js';
 
 const PUT = { success: [{ request_put: { key: btoa('browsed'), value: btoa('1') } }] };
 
@@ -66,7 +67,9 @@ describe('the data API of the dashboard', () => {
   );
 
   test('lists alarms, and raises none', async () => {
-    expect(await statusOf('maintenance/alarm', {})).toBe(200);
-    expect(await statusOf('maintenance/alarm', { action: 'ACTIVATE', alarm: 'NOSPACE' })).toBe(400);
+    expect(await statusOf('maintenance/alarm', {}, withToken)).toBe(200);
+    expect(
+      await statusOf('maintenance/alarm', { action: 'ACTIVATE', alarm: 'NOSPACE' }, withToken),
+    ).toBe(400);
   });
 });

@@ -15,6 +15,7 @@ import { RawConnection } from '#runtime/rpc/server/testing/raw-connection.js';
 import { encodeRequest } from '#services/client/index.js';
 import { sharedCluster, until, type Fixture } from '../fixture.js';
 import { WITHOUT_USERS } from './clusters.js';
+import { DASHBOARD_TOKEN } from './ways-in.js';
 
 let shared: Fixture;
 
@@ -33,7 +34,8 @@ async function exchange(port: number, text: string): Promise<string> {
   return String(first);
 }
 
-const get = (target: string) => `GET ${target} HTTP/1.1\r\nhost: localhost\r\n\r\n`;
+const get = (target: string) =>
+  `GET ${target} HTTP/1.1\r\nhost: localhost\r\nx-dashboard-token: ${DASHBOARD_TOKEN}\r\n\r\n`;
 const post = (path: string, body: string) =>
   `POST /v3/${path} HTTP/1.1\r\nhost: a\r\ncontent-length: ${body.length}\r\n\r\n${body}`;
 

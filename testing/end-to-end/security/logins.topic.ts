@@ -19,6 +19,7 @@ import {
   type Fixture,
 } from '../fixture.js';
 import { ADA, auditLogOf, ROOT, WITH_USERS } from './clusters.js';
+import { DASHBOARD_TOKEN } from './ways-in.js';
 
 const EXPIRED = 'etcdserver: invalid auth token';
 const FAILED = 'etcdserver: authentication failed, invalid user ID or password';
@@ -123,6 +124,7 @@ describe('logins', () => {
     expect(await told('auth/authenticate', { name: 'eve', password: 'guess' })).toBe(FAILED);
     const dashboard = `http://127.0.0.1:${shared.cluster.proxies[0]?.httpPort ?? 0}/api/v3/auth/authenticate`;
     const { status } = await fetch(dashboard, {
+      headers: { 'x-dashboard-token': DASHBOARD_TOKEN },
       method: 'POST',
       body: JSON.stringify({ name: 'eve', password: 'guess' }),
     });

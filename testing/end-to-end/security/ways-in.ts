@@ -119,9 +119,11 @@ async function post({ token, identity, addresses }: Caller, key: string): Promis
   if (code !== 200) throw Object.assign(new Error(), { code: `HTTP ${code}` });
 }
 
+export const DASHBOARD_TOKEN = 'the-token-of-this-dashboard-0123456789';
+
 async function dashboard({ token, addresses }: Caller, path: string, body?: object): Promise<void> {
   const { ok } = await fetch(`http://127.0.0.1:${addresses.dashboard}/api/${path}`, {
-    headers: token === undefined ? {} : { authorization: token },
+    headers: { 'x-dashboard-token': DASHBOARD_TOKEN, authorization: token ?? '' },
     ...(body && { method: 'POST', body: JSON.stringify(body) }),
   });
   if (!ok) throw Object.assign(new Error(), { code: 'permission-denied' });

@@ -45,7 +45,7 @@ export function TokenSetup() {
       <h2>{t('This dashboard needs a token')}</h2>
       <p>
         {t(
-          'The proxy is running, but it has no token yet. It needs one because other machines can reach it, or because it uses TLS.',
+          'The proxy is running, but it has no token yet. It needs one behind a reverse proxy, with TLS, or if other machines can reach it.',
         )}
       </p>
       <p>{t('Run this on the host of the proxy, beside its file .env:')}</p>

@@ -2,6 +2,7 @@
 import { IS_FULL_SIZE } from '../jest/size.js';
 import { openData, otherClient, shows, valueOf, type Other } from './data-page.js';
 import { fill, KUBERNETES } from './data-sets.js';
+import { keepsTypedText, keepsTypedTextOverALogin } from './editor-tests.js';
 import { ownSite, sharedSite, type Site } from './site.js';
 import { readsOnlyVisibleValues, restoresAValue, showsALock, showsATable } from './team-tests.js';
 import type { WatchedPage } from './watched-page.js';
@@ -15,6 +16,7 @@ export async function browses(site: Site): Promise<void> {
   await editsAndFollows(watched, other);
   await showsHostileBytes(watched, other);
   await deletesAFolder(watched, other);
+  await keepsTypedText(watched, other);
   await showsATable(watched, other);
   await restoresAValue(watched, other);
   await showsALock(watched, other);
@@ -205,6 +207,7 @@ export async function keepsToRights(site: Site): Promise<void> {
     isOverEtcd ? [] : ['ada', 'ada'],
   );
   expect(await page.locator('.history time').count()).toBe(isOverEtcd ? 0 : 3);
+  await keepsTypedTextOverALogin(watched, logIn);
   await Promise.all([page.waitForEvent('load'), watched.press('log out ada')]);
   await page.getByRole('heading', { name: /live|etcd/ }).waitFor();
   await watched.press('Data');

@@ -39,9 +39,6 @@ export const writer = computed(() =>
   live.value?.dataReadOnlyReason === null ? live.value.store : null,
 );
 
-/** The editor has a value that is not saved. */
-export const hasDraft = signal(false);
-
 export function showKey(key: Bytes | null): void {
   tab.value = 'keys';
   newKeyPrefix.value = null;

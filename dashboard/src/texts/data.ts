@@ -38,6 +38,7 @@ export const DATA_TEXTS = {
     'El archivo es demasiado grande para un valor.',
     'Le fichier est trop grand pour une valeur.',
   ],
+  'Not saved yet:': ['Sin guardar:', 'Pas encore enregistré :'],
   'Discard your changes?': ['¿Descartar los cambios?', 'Abandonner vos modifications ?'],
   'This value is too large to edit here. You can replace it by a file.': [
     'Este valor es demasiado grande para editarlo aquí. Puede sustituirlo por un archivo.',

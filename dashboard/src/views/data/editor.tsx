@@ -2,7 +2,7 @@
  * The data browser's form that creates or changes a key. The write is a compare-and-swap, so it never overwrites a
  * change that the user has not seen.
  */
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import {
   formatKey,
   formatShortKey,
@@ -18,8 +18,9 @@ import {
 import type { Etcd } from '../../data/etcd.js';
 import type { Pair } from '../../data/key-store.js';
 import { detectFormats, indentJson, isJson } from '../../data/value-format.js';
-import { writeCount, hasDraft, showKey } from '../../state/data.js';
+import { writeCount, showKey } from '../../state/data.js';
 import { showToast } from '../../state/store.js';
+import { NEW_KEY, setUnsavedEdit, unsavedEdits, type Draft } from '../../state/unsaved-edits.js';
 import { t } from '../../texts/translations.js';
 import { formatBytes } from '../formats.js';
 import { ErrorNotice } from './login.js';
@@ -41,37 +42,30 @@ interface Props {
   readonly onClose: () => void;
 }
 
-interface Draft {
-  /** The format is `file` if the value is too large for the text field. `text` then holds the bytes. */
-  readonly format: 'text' | 'hex' | 'file';
-  readonly text: string;
-}
-
-/** Asks for confirmation before the user discards an unsaved value, by opening another view, key or page. */
-export function guardDraft(): void {
-  const confirmDiscard = (event: MouseEvent): void => {
-    const target = event.target instanceof Element ? event.target : null;
-    const exitButton = target?.closest('header button, .tabs button, .tree-row.key button') ?? null;
-    if (hasDraft.value && exitButton !== null && !confirm(t('Discard your changes?')))
-      event.stopPropagation();
-  };
-  addEventListener('click', confirmDiscard, { capture: true });
-  addEventListener('beforeunload', (event) => {
-    if (hasDraft.value) event.preventDefault();
-  });
-}
-
 export function Editor({ etcd, name, original, current = null, onClose }: Props) {
-  const [typedKey, setTypedKey] = useState(() => formatKey(name));
-  const [draft, setDraft] = useState(() => toDraft(original?.value ?? ''));
+  const editId = original?.key ?? NEW_KEY;
+  const resumed = unsavedEdits.peek().get(editId);
+  const [typedKey, setTypedKey] = useState(() => resumed?.typedKey ?? formatKey(name));
+  const [draft, setDraft] = useState(() => resumed?.draft ?? toDraft(original?.value ?? ''));
   const [error, setError] = useState<unknown>(null);
   const [isSaving, setIsSaving] = useState(false);
   const key = original === null ? parseKey(typedKey) : name;
   const value = useMemo(() => toBytes(draft), [draft]);
-  useEffect(() => {
-    hasDraft.value = value !== (original?.value ?? '');
-    return () => void (hasDraft.value = false);
-  }, [value]);
+
+  const isValueChanged = value !== (original?.value ?? '');
+  const isChanged = isValueChanged || key !== name;
+  useLayoutEffect(
+    () => setUnsavedEdit(editId, isChanged ? { original, typedKey, draft } : null),
+    [typedKey, draft],
+  );
+  const close = (): void => {
+    setUnsavedEdit(editId, null);
+    onClose();
+  };
+  const cancel = (): void => {
+    if (!isChanged || confirm(t('Discard your changes?'))) close();
+  };
+
   // While saving, the new revision may come from this very write, so it is not a conflict.
   const hasConflict =
     original !== null && current?.modRevision !== original.modRevision && !isSaving;
@@ -82,8 +76,12 @@ export function Editor({ etcd, name, original, current = null, onClose }: Props)
     try {
       if (await etcd.put(key, value, expected)) {
         showToast(t('saved'));
-        onClose();
-        showKey(key);
+        // The user may have typed more while the request was on its way.
+        const newest = unsavedEdits.peek().get(editId) ?? { typedKey, draft };
+        if (newest.draft === draft && newest.typedKey === typedKey) {
+          close();
+          showKey(key);
+        }
       } else
         setError(
           original === null
@@ -121,7 +119,13 @@ export function Editor({ etcd, name, original, current = null, onClose }: Props)
           <bdi>{formatShortKey(name, TITLE_KEY_BYTES)}</bdi>
         </h2>
       )}
-      <DraftField draft={draft} value={value} onChange={setDraft} onError={setError} />
+      <DraftField
+        draft={draft}
+        value={value}
+        isChanged={isValueChanged}
+        onChange={setDraft}
+        onError={setError}
+      />
       {hasConflict && (
         <p class="notice warning" role="alert">
           {current === null
@@ -137,7 +141,7 @@ export function Editor({ etcd, name, original, current = null, onClose }: Props)
         <button type="submit" class="accent" disabled={!canSave || hasConflict}>
           {t('save')}
         </button>
-        <button type="button" onClick={onClose}>
+        <button type="button" onClick={cancel}>
           {t('cancel')}
         </button>
       </p>
@@ -165,17 +169,19 @@ function toBytes({ format, text }: Draft): Bytes | null {
 interface FieldProps {
   readonly draft: Draft;
   readonly value: Bytes | null;
+  readonly isChanged: boolean;
   readonly onChange: (draft: Draft) => void;
   readonly onError: (error: unknown) => void;
 }
 
-function DraftField({ draft, value, onChange, onError }: FieldProps) {
+function DraftField({ draft, value, isChanged, onChange, onError }: FieldProps) {
   const looksLikeJson = draft.format === 'text' && /^\s*[[{]/.test(draft.text);
   const isValidJson = useMemo(() => looksLikeJson && isJson(draft.text), [draft]);
   const loadFile = async (file: File | undefined): Promise<void> => {
     if (file === undefined) return;
     if (file.size > FILE_BYTES_MAX) onError(t('The file is too large for a value.'));
-    else onChange(toDraft(fromArray(new Uint8Array(await file.arrayBuffer()))));
+    else if (!isChanged || confirm(t('Discard your changes?')))
+      onChange(toDraft(fromArray(new Uint8Array(await file.arrayBuffer()))));
   };
   return (
     <>
@@ -216,7 +222,11 @@ function DraftField({ draft, value, onChange, onError }: FieldProps) {
           <input
             class="unseen"
             type="file"
-            onChange={(event) => void loadFile(event.currentTarget.files?.[0]).catch(onError)}
+            onChange={({ currentTarget }) => {
+              loadFile(currentTarget.files?.[0]).catch(onError);
+              // Otherwise the input sends no event if the user chooses the same file again.
+              currentTarget.value = '';
+            }}
           />
         </label>
       </div>

@@ -2,8 +2,19 @@
  * The Data view, also called the data browser. It offers only the tabs that the source supports: changes, leases,
  * members, users and alarms need a running cluster, and replicas and files need access to Relevo's own nodes.
  */
-import { live, tab, viewer, type Tab } from '../../state/data.js';
+import { formatShortKey, type Bytes } from '../../data/bytes.js';
+import {
+  live,
+  newKeyPrefix,
+  selectedKey,
+  showKey,
+  tab,
+  viewer,
+  writer,
+  type Tab,
+} from '../../state/data.js';
 import { cursor, isOverEtcd, seesCluster, source } from '../../state/store.js';
+import { NEW_KEY, unsavedEdits } from '../../state/unsaved-edits.js';
 import { t } from '../../texts/translations.js';
 import { Changes } from './changes.js';
 import { Keys } from './keys.js';
@@ -52,9 +63,34 @@ export function DataView() {
           {t('Keys and files always show the current state, not the selected moment.')}
         </p>
       )}
+      <UnsavedEdits />
       <div class="tab" key={viewer.value}>
         {content}
       </div>
     </div>
+  );
+}
+
+/** Leads back to the edits that the user has left. */
+function UnsavedEdits() {
+  const openKey = newKeyPrefix.value === null ? selectedKey.value : NEW_KEY;
+  const keys = [...unsavedEdits.value.keys()].filter(
+    (key) => tab.value !== 'keys' || key !== openKey,
+  );
+  if (keys.length === 0 || writer.value === null) return null;
+
+  const resume = (key: Bytes): void => {
+    showKey(key === NEW_KEY ? null : key);
+    if (key === NEW_KEY) newKeyPrefix.value = '';
+  };
+  return (
+    <p class="notice warning unsaved">
+      {t('Not saved yet:')}
+      {keys.map((key) => (
+        <button key={key} type="button" class="text mono" onClick={() => resume(key)}>
+          <bdi>{key === NEW_KEY ? t('New key') : formatShortKey(key)}</bdi>
+        </button>
+      ))}
+    </p>
   );
 }

@@ -15,6 +15,7 @@ import {
   type Pair,
 } from '../../data/key-store.js';
 import { writeCount, live, showKey, writer } from '../../state/data.js';
+import { unsavedEdits } from '../../state/unsaved-edits.js';
 import { language, t } from '../../texts/translations.js';
 import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
 import { Icon } from '../widgets/icon.js';
@@ -39,12 +40,16 @@ export function KeyDetails({ store, name }: Props) {
     [store, writeCount.value],
   );
   const [chosen, setChosen] = useState<Version | null>(null);
-  const [form, setForm] = useState<{ kind: 'edit' | 'delete'; original: Pair } | null>(null);
+  const [form, setForm] = useState<{ kind: 'edit' | 'delete'; original: Pair } | null>(() => {
+    const original = unsavedEdits.peek().get(name)?.original;
+    return original ? { kind: 'edit', original } : null;
+  });
   const [etcd, pair = null] = [writer.value, current?.pair];
   const close = (): void => setForm(null);
   if (etcd !== null && form?.kind === 'edit') {
+    const newest = current === undefined ? form.original : pair;
     return (
-      <Editor etcd={etcd} name={name} original={form.original} current={pair} onClose={close} />
+      <Editor etcd={etcd} name={name} original={form.original} current={newest} onClose={close} />
     );
   }
   const past = chosen?.modRevision === pair?.modRevision ? null : chosen;

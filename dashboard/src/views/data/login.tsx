@@ -8,6 +8,7 @@ import { errorMessage } from '../../sources/messages.js';
 import { Refusal } from '../../sources/proxy-api.js';
 import { openLive } from '../../state/commands.js';
 import { live } from '../../state/data.js';
+import { discardEdits } from '../../state/unsaved-edits.js';
 import { t } from '../../texts/translations.js';
 
 /** Shows the login form instead of its children if the error asks for one. Other errors appear above them. */
@@ -51,7 +52,12 @@ function LoginForm() {
   const [error, setError] = useState<unknown>(null);
   const logIn = async (form: HTMLFormElement): Promise<void> => {
     const fields = new FormData(form);
-    await live.value?.api.logIn(fields.get('user') as string, fields.get('password') as string);
+    const user = fields.get('user') as string;
+    // Another user must not see the values that the previous one was editing.
+    const previousUser = live.value?.api.login.value?.name ?? user;
+    if (user !== previousUser && !discardEdits()) return;
+
+    await live.value?.api.logIn(user, fields.get('password') as string);
     await openLive();
   };
   return (
@@ -85,7 +91,7 @@ export function LogOut() {
   const login = api?.login.value ?? null;
   if (api === undefined || login === null) return null;
   return (
-    <button type="button" class="log-out" onClick={() => api.logOut()}>
+    <button type="button" class="log-out" onClick={() => discardEdits() && api.logOut()}>
       {t('log out {user}', { user: login.name })}
     </button>
   );

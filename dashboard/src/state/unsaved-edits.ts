@@ -1,0 +1,48 @@
+/**
+ * What the user has typed in the editor, and has not saved. It is kept outside the components, so no way of leaving the
+ * editor loses it. Values may be secrets, so it is kept only in memory.
+ */
+import { signal } from '@preact/signals';
+import type { Bytes } from '../data/bytes.js';
+import type { Pair } from '../data/key-store.js';
+import { t } from '../texts/translations.js';
+
+export interface Draft {
+  /** The format is `file` if the value is too large for the text field. `text` then holds the bytes. */
+  readonly format: 'text' | 'hex' | 'file';
+  readonly text: string;
+}
+
+interface Edit {
+  /** The key and its value when the editing began, or null for a new key. */
+  readonly original: Pair | null;
+  readonly typedKey: string;
+  readonly draft: Draft;
+}
+
+/** Stands for the form that creates a key. No real key is empty. */
+export const NEW_KEY = '';
+
+export const unsavedEdits = signal<ReadonlyMap<Bytes, Edit>>(new Map());
+
+/** Null forgets the edit of this key. */
+export function setUnsavedEdit(key: Bytes, edit: Edit | null): void {
+  const edits = new Map(unsavedEdits.peek());
+  if (edit === null) edits.delete(key);
+  else edits.set(key, edit);
+  unsavedEdits.value = edits;
+}
+
+/** Asks, and then forgets all edits. Returns false if the user wants to keep them. */
+export function discardEdits(): boolean {
+  if (unsavedEdits.value.size > 0 && !confirm(t('Discard your changes?'))) return false;
+  unsavedEdits.value = new Map();
+  return true;
+}
+
+/** Makes the browser ask before it reloads or leaves a page with unsaved edits. */
+export function guardUnsavedEdits(): void {
+  addEventListener('beforeunload', (event) => {
+    if (unsavedEdits.value.size > 0) event.preventDefault();
+  });
+}

@@ -1,0 +1,78 @@
+/** The editor loses no typed text, and changes no lifetime in silence. These steps continue on an open page. */
+import { shows, valueOf, type Other } from './data-page.js';
+import type { WatchedPage } from './watched-page.js';
+
+/** Runs `action`, which must make the browser ask a question, and answers it. */
+async function answer(
+  { page }: WatchedPage,
+  choice: 'accept' | 'dismiss',
+  action: () => Promise<unknown>,
+): Promise<void> {
+  await Promise.all([page.waitForEvent('dialog').then((dialog) => dialog[choice]()), action()]);
+}
+
+export async function keepsTypedText(watched: WatchedPage, other: Other): Promise<void> {
+  const { page } = watched;
+  const field = page.locator('textarea');
+  const resume = (name: string) => page.locator('.unsaved').getByRole('button', { name }).click();
+  await other.put('draft', 'old');
+  await watched.press('draft');
+  await watched.press('edit');
+  await field.fill('typed');
+  await field.press('Escape');
+
+  await watched.press('new key');
+  await page.getByLabel('New key').fill('only-a-name');
+  await watched.press('Lessons');
+  await answer(watched, 'dismiss', () => page.evaluate('location.reload()'));
+  await page.goBack();
+  await watched.press('Data');
+  await other.put('draft', 'theirs');
+  await watched.press('Leases');
+  await resume('New key');
+  expect(await page.getByLabel('New key').inputValue()).toBe('only-a-name');
+  await answer(watched, 'accept', () => watched.press('cancel'));
+
+  await resume('draft');
+  await answer(watched, 'dismiss', () => watched.press('cancel'));
+  const file = { name: 'value.txt', mimeType: 'text/plain', buffer: Buffer.from('file') };
+  await answer(watched, 'dismiss', () => page.getByLabel('from a file').setInputFiles(file));
+  expect(await field.inputValue()).toBe('typed');
+
+  // The user types while the request is on its way.
+  await page.route('**/kv/txn', (route) => field.fill('typed more').then(() => route.continue()), {
+    times: 1,
+  });
+  await Promise.all([page.waitForResponse('**/kv/txn'), watched.press('save my value anyway')]);
+  await page.locator('.editor button:enabled', { hasText: 'save my value anyway' }).waitFor();
+  expect([await field.inputValue(), (await other.get('draft'))?.value]).toEqual([
+    'typed more',
+    'typed',
+  ]);
+  await answer(watched, 'accept', () => watched.press('cancel'));
+  await shows(valueOf(watched), 'typed');
+}
+
+/** The user ada has a key open, and may change it. */
+export async function keepsTypedTextOverALogin(
+  watched: WatchedPage,
+  logIn: (user: string, password: string) => Promise<void>,
+): Promise<void> {
+  const { page } = watched;
+  await watched.press('edit');
+  await page.locator('textarea').fill('typed');
+  await answer(watched, 'dismiss', () => watched.press('log out ada'));
+
+  const expired = { status: 401, json: { code: 16, message: 'etcdserver: invalid auth token' } };
+  await page.route('**/kv/txn', (route) => route.fulfill(expired));
+  await watched.press('save');
+  await shows(page.locator('.editor'), 'invalid auth token');
+  await page.route('**/kv/range', (route) => route.fulfill(expired));
+  await answer(watched, 'dismiss', () => logIn('root', 'secret'));
+  await logIn('ada', 'pw');
+  await page.unrouteAll({ behavior: 'wait' });
+
+  await page.locator('textarea').waitFor();
+  expect(await page.locator('textarea').inputValue()).toBe('typed');
+  await answer(watched, 'accept', () => watched.press('cancel'));
+}

@@ -2,7 +2,12 @@
 import { IS_FULL_SIZE } from '../jest/size.js';
 import { openData, otherClient, shows, valueOf, type Other } from './data-page.js';
 import { fill, KUBERNETES } from './data-sets.js';
-import { keepsTypedText, keepsTypedTextOverALogin } from './editor-tests.js';
+import {
+  keepsADeadline,
+  keepsTypedText,
+  keepsTypedTextOverALogin,
+  warnsOfAnotherLifetime,
+} from './editor-tests.js';
 import { ownSite, sharedSite, type Site } from './site.js';
 import { readsOnlyVisibleValues, restoresAValue, showsALock, showsATable } from './team-tests.js';
 import type { WatchedPage } from './watched-page.js';
@@ -17,6 +22,7 @@ export async function browses(site: Site): Promise<void> {
   await showsHostileBytes(watched, other);
   await deletesAFolder(watched, other);
   await keepsTypedText(watched, other);
+  await warnsOfAnotherLifetime(watched, other);
   await showsATable(watched, other);
   await restoresAValue(watched, other);
   await showsALock(watched, other);
@@ -260,6 +266,7 @@ export function testDataBrowser(): void {
     expect(bytes).toBeLessThan(2.5 * MIB);
     expect(elements).toBeLessThan(500);
     await readsOnlyVisibleValues(watched, relevo);
+    await keepsADeadline(watched, otherClient(site), 'session/100');
     await watched.end();
   }, 900_000);
 }

@@ -76,3 +76,45 @@ export async function keepsTypedTextOverALogin(
   expect(await page.locator('textarea').inputValue()).toBe('typed');
   await answer(watched, 'accept', () => watched.press('cancel'));
 }
+
+export async function warnsOfAnotherLifetime(watched: WatchedPage, other: Other): Promise<void> {
+  const { page } = watched;
+  const grant = (TTL: number) => other.call<{ ID: string }>('lease/grant', { TTL });
+  const [first, second] = await Promise.all([grant(600), grant(6_000)]);
+  const warning = page.locator('.editor .lifetime');
+  await other.put('brief', 'old', first.ID);
+  await watched.press('brief');
+  await watched.press('edit');
+  await page.locator('textarea').fill('mine');
+  expect(await warning.count()).toBe(0);
+
+  await other.put('brief', 'theirs', second.ID);
+  await shows(warning, /expires in: \d{2,3} min/);
+  await other.call('lease/revoke', { ID: second.ID });
+  await shows(warning, 'will never expire');
+  await watched.press('save my value anyway');
+  await shows(page.locator('.history .lifetime'), 'will never expire');
+  expect(await other.get('brief')).toEqual({ value: 'mine', lease: '0' });
+}
+
+/** Only Relevo's own nodes have deadlines, and the form of the Cluster view. The key has a deadline, and is in view. */
+export async function keepsADeadline(
+  watched: WatchedPage,
+  other: Other,
+  key: string,
+): Promise<void> {
+  const { page } = watched;
+  const before = await other.get(key);
+  await watched.press(key);
+  await watched.press('edit');
+  await page.locator('textarea').fill('mine');
+  await watched.press('save');
+  await watched.press('restore');
+  await page.getByText('restored the value').waitFor();
+  expect(await other.get(key)).toEqual(before);
+
+  await watched.press('Cluster');
+  await page.locator('#key').fill(key);
+  await watched.press('set');
+  await page.getByText(`${key} had a time limit, and now never expires`).waitFor();
+}

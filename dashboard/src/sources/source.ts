@@ -30,6 +30,8 @@ export interface ActionAnswer {
   /** The value that a `get` has found, or null if the key does not exist. */
   readonly value?: string | null;
   readonly servedBy?: string;
+  /** Only a running cluster tells the revision. */
+  readonly revision?: number;
   /** Whether a `delete` has found the key, or whether a compare-and-swap has written it. */
   readonly succeeded?: boolean;
 }

@@ -149,6 +149,18 @@ export const DATA_TEXTS = {
   'holds the lock': ['tiene el bloqueo', 'détient le verrou'],
   waits: ['espera', 'attend'],
   blocks: ['impide el paso', 'bloque'],
+  'This key had a time limit. If you write a value now, the key will never expire.': [
+    'Esta clave tenía caducidad. Si escribe un valor ahora, la clave no caducará nunca.',
+    'Cette clé avait une durée de vie limitée. Si vous écrivez une valeur maintenant, la clé n’expirera jamais.',
+  ],
+  'The time limit of this key has changed. If you write a value now, it expires in:': [
+    'La caducidad de esta clave ha cambiado. Si escribe un valor ahora, caducará en:',
+    'La durée de vie de cette clé a changé. Si vous écrivez une valeur maintenant, elle expirera dans :',
+  ],
+  '{key} had a time limit, and now never expires': [
+    '{key} tenía caducidad y ahora ya no caduca',
+    '{key} avait une durée de vie limitée et n’expire plus',
+  ],
   'expires in': ['caduca en', 'expire dans'],
   'expires {date}': ['caduca el {date}', 'expire le {date}'],
   'in {left}': ['en {left}', 'dans {left}'],

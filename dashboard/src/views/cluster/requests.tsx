@@ -5,9 +5,19 @@
 import { useRef, useState } from 'preact/hooks';
 import type { MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import { describeFailure, type CallStatus } from '#simulator/playground/index.js';
+import { fromText } from '../../data/bytes.js';
+import { NO_LEASE, singleKey } from '../../data/key-store.js';
 import { NO_NODE } from '../../sources/source.js';
 import { applyAction } from '../../state/commands.js';
-import { calls, isDetailed, isTrafficOn, sourceKind, nodeName } from '../../state/store.js';
+import { live } from '../../state/data.js';
+import {
+  calls,
+  showToast,
+  isDetailed,
+  isTrafficOn,
+  sourceKind,
+  nodeName,
+} from '../../state/store.js';
 import { TRAFFIC_PREFIX, trafficCounts } from '../../state/traffic.js';
 import { t, translate } from '../../texts/translations.js';
 import { tellAnswer, type Sentence } from './sentences.js';
@@ -32,6 +42,8 @@ export function KeyForm({ member }: { member: MemberStatus | undefined }) {
     const requestNumber = lastRequestNumber.current;
     setAnswer(waiting());
     const result = await applyAction(action);
+    if (action.type === 'set' && result.revision !== undefined)
+      void reportRemovedTimeLimit(action.key, result.revision);
     if (requestNumber !== lastRequestNumber.current) return;
     // In the playground, nobody has answered yet: the result comes later, with its call.
     setAnswer(result.ok && result.servedBy === undefined ? null : tellAnswer(action, result));
@@ -78,6 +90,14 @@ export function KeyForm({ member }: { member: MemberStatus | undefined }) {
       <output class={shown?.tone}>{shown?.text}</output>
     </form>
   );
+}
+
+/** A plain put makes a key permanent. This checks afterwards, because a read would delay the put during a failover. */
+async function reportRemovedTimeLimit(key: string, revision: number): Promise<void> {
+  const query = { ...singleKey(fromText(key)), limit: 1, revision: revision - 1 };
+  const before = await live.value?.store.range({ ...query, withLease: true }).catch(() => null);
+  const lease = before?.pairs[0]?.lease ?? NO_LEASE;
+  if (lease !== NO_LEASE) showToast(t('{key} had a time limit, and now never expires', { key }));
 }
 
 const waiting = (): Sentence => ({ tone: '', text: t('waiting …') });

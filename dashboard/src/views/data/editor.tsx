@@ -23,6 +23,7 @@ import { showToast } from '../../state/store.js';
 import { NEW_KEY, setUnsavedEdit, unsavedEdits, type Draft } from '../../state/unsaved-edits.js';
 import { t } from '../../texts/translations.js';
 import { formatBytes } from '../formats.js';
+import { LifetimeWarning } from './lifetime.js';
 import { ErrorNotice } from './login.js';
 import { formatLabel } from './value.js';
 
@@ -136,6 +137,7 @@ export function Editor({ etcd, name, original, current = null, onClose }: Props)
           </button>
         </p>
       )}
+      <LifetimeWarning etcd={etcd} earlier={[original]} current={current} />
       <ErrorNotice error={error} />
       <p class="buttons">
         <button type="submit" class="accent" disabled={!canSave || hasConflict}>

@@ -9,6 +9,7 @@ import { showToast } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
 import { ShortValue } from './cells.js';
+import { LifetimeWarning } from './lifetime.js';
 import { ErrorNotice } from './login.js';
 import { readStamps, TimeAndUser } from './stamps.js';
 
@@ -65,6 +66,13 @@ export function Versions({ store, name, current, chosen, onChoose }: Props) {
       <h3>{t('History')}</h3>
       {readOnlyReason !== null && <p class="note">{readOnlyReason}</p>}
       <ErrorNotice error={error} />
+      {writer.value && history && (
+        <LifetimeWarning
+          etcd={writer.value}
+          earlier={history.versions.map(({ pair }) => pair)}
+          current={history.newest}
+        />
+      )}
       <ol>
         {history?.versions.map((version, index) => (
           <VersionRow

@@ -9,7 +9,13 @@ import {
   warnsOfAnotherLifetime,
 } from './editor-tests.js';
 import { ownSite, sharedSite, type Site } from './site.js';
-import { readsOnlyVisibleValues, restoresAValue, showsALock, showsATable } from './team-tests.js';
+import {
+  hidesValuesInLogsAndFiles,
+  readsOnlyVisibleValues,
+  restoresAValue,
+  showsALock,
+  showsATable,
+} from './team-tests.js';
 import type { WatchedPage } from './watched-page.js';
 
 export async function browses(site: Site): Promise<void> {
@@ -267,6 +273,7 @@ export function testDataBrowser(): void {
     expect(elements).toBeLessThan(500);
     await readsOnlyVisibleValues(watched, relevo);
     await keepsADeadline(watched, otherClient(site), 'session/100');
+    await hidesValuesInLogsAndFiles(watched, relevo);
     await watched.end();
   }, 900_000);
 }

@@ -70,7 +70,15 @@ export function testLayout(): void {
       await watched.page.locator('.history li').first().waitFor();
       await look('key');
       if (IS_FULL_SIZE && data === SERVICES) {
-        for (const view of ['edit', 'Leases', 'Members', 'Replicas', 'Files', 'Lessons']) {
+        for (const view of [
+          'edit',
+          'Leases',
+          'Members',
+          'Replicas',
+          'Files',
+          'show values',
+          'Lessons',
+        ]) {
           await watched.press(view);
           await look(view.toLowerCase());
         }

@@ -53,16 +53,27 @@ export async function restoresAValue(watched: WatchedPage, other: Other): Promis
 export async function showsALock(watched: WatchedPage, other: Other): Promise<void> {
   // The oldest key wins, although its name is the last.
   for (const [lock, ID, value] of [
-    ['report', 0xc0, HOSTILE],
+    ['report', 0xc0, `${HOSTILE} pid 7`],
+    ['mail', 0xd0, 'smtp://secret'],
     ['report/daily', 0xb0, ''],
     ['report', 0xa0, ''],
   ] as const) {
     await other.call('lease/grant', { ID, TTL: 6_000 });
     await other.put(`${lock}/${ID.toString(16)}`, value, String(ID));
   }
+  await watched.press(/^mail\//);
   await watched.press(/^report\//);
+  await shows(rowOf(watched, 'c0'), /holds the lock.*lease 192/);
+  await shows(rowOf(watched, 'd0'), /^d0\d+ min$/);
+  await watched.press('d0');
+  await shows(valueOf(watched), 'smtp://secret');
+  expect(await watched.page.locator('.lock-queue').count()).toBe(0);
+
+  await watched.press('show values');
+  await shows(rowOf(watched, 'd0'), /^d0smtp:/);
   await shows(rowOf(watched, 'c0'), `holds the lock${HOSTILE_AS_TEXT}`);
   await shows(rowOf(watched, 'a0'), /waits.*lease 160/);
+  await watched.press('hide values');
 
   await other.call('lease/revoke', { ID: 0xc0 });
   await watched.press('a0');
@@ -73,6 +84,23 @@ export async function showsALock(watched: WatchedPage, other: Other): Promise<vo
   await other.call('lease/revoke', { ID: 0xb0 });
   await shows(queue, /holds the lock.*lease 160/);
   await shows(rowOf(watched, 'a0'), 'holds the lock');
+}
+
+export async function hidesValuesInLogsAndFiles(
+  watched: WatchedPage,
+  relevo: Relevo,
+): Promise<void> {
+  const { page } = watched;
+  await watched.press('Data');
+  await watched.press('Files');
+  await page.getByRole('region', { name: 'contents' }).waitFor();
+  await watched.press('hide values');
+  await page.getByRole('region', { name: 'contents' }).waitFor({ state: 'detached' });
+
+  await relevo.put('pin', 'secret');
+  await watched.press('Cluster');
+  await shows(page.locator('.logs .committed'), 'pin');
+  expect(await page.content()).not.toContain('secret');
 }
 
 export async function readsOnlyVisibleValues(watched: WatchedPage, relevo: Relevo): Promise<void> {

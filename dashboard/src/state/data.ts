@@ -23,8 +23,10 @@ const COLLAPSED: Expansion = { isOpen: new Map(), starts: new Map() };
 export const tab = signal<Tab>('keys');
 export const searchInput = signal('');
 export const expansion = signal(COLLAPSED);
-/** Values may be secrets, so the table of keys shows them only on request. */
+/** Values may be secrets, so tables, logs and files show them only on request. An open key shows its own. */
 export const showsValues = signal(false);
+/** The values that the user has set in the Cluster view, as `KEY=VALUE`. They were on the screen, so logs show them. */
+export const typedPairs = new Set<string>();
 export const selectedKey = signal<Bytes | null>(null);
 /** The prefix of the key that the user is creating, or null while that form is closed. */
 export const newKeyPrefix = signal<Bytes | null>(null);
@@ -33,6 +35,9 @@ export const writeCount = signal(0);
 
 /** The running cluster, or null if another source is open. */
 export const live = computed(() => (source.value instanceof LiveSource ? source.value : null));
+
+/** Whether logs and files hide their values. Those of the playground and the lessons are there to be read. */
+export const hidesLiveValues = computed(() => live.value !== null && !showsValues.value);
 
 /** The client that writes keys, or null if this dashboard may not change them. */
 export const writer = computed(() =>

@@ -144,8 +144,12 @@ export const DATA_TEXTS = {
   name: ['nombre', 'nom'],
   'show values': ['mostrar valores', 'montrer les valeurs'],
   'hide values': ['ocultar valores', 'masquer les valeurs'],
+  'Files contain values, and values are hidden.': [
+    'Los archivos contienen valores, y los valores están ocultos.',
+    'Les fichiers contiennent des valeurs, et celles-ci sont masquées.',
+  ],
   empty: ['vacío', 'vide'],
-  'Lock or election': ['Bloqueo o elección', 'Verrou ou élection'],
+  Lock: ['Bloqueo', 'Verrou'],
   'holds the lock': ['tiene el bloqueo', 'détient le verrou'],
   waits: ['espera', 'attend'],
   blocks: ['impide el paso', 'bloque'],

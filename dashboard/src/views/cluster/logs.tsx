@@ -5,6 +5,7 @@
  */
 import type { LogCell, MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import { findLeader } from '../../state/consistent-view.js';
+import { hidesLiveValues, typedPairs } from '../../state/data.js';
 import { cellsIn, selectColumns, type Column } from '../../state/log-columns.js';
 import { createLabeller } from '../../state/log-labels.js';
 import { drawnCell, frame, isDetailed, isPresenting, viewpoint } from '../../state/store.js';
@@ -21,13 +22,21 @@ const SIZES = { character: 7.3, folded: 7, cell: 13 } as const;
 const PRESENTATION_SIZES = { ...SIZES, character: 9.7 } as const;
 const NAME_PX_MAX = 80;
 
+function withoutHiddenValue(cell: LogCell): LogCell {
+  const { key = '', value } = cell;
+  if (value === undefined || !hidesLiveValues.value || typedPairs.has(`${key}=${value}`))
+    return cell;
+  return { ...cell, value: undefined, text: `put ${key}` };
+}
+
 function fitColumns(members: readonly MemberStatus[], width: number) {
   const labelLength = isDetailed.value ? LABEL_LENGTHS.short : LABEL_LENGTHS.long;
   const sizes = isPresenting.value ? PRESENTATION_SIZES : SIZES;
   const widthOf = (texts: readonly string[]): number =>
     sizes.character * Math.max(0, ...texts.map(({ length }) => length));
   const candidates = selectColumns(members, COLUMNS_MAX, isDetailed.value);
-  const toLabel = createLabeller(cellsIn(members, candidates), labelLength);
+  const label = createLabeller(cellsIn(members, candidates), labelLength);
+  const toLabel = (cell: LogCell): string => label(withoutHiddenValue(cell));
   const nameWidth = Math.min(NAME_PX_MAX, 1.3 * widthOf(members.map(({ name }) => name)));
   const peerWidth = widthOf([t('next'), String((candidates.at(-1)?.index ?? 0) + 1)]);
   let freeWidth =
@@ -149,7 +158,7 @@ export function Cell({
   }
   const differs = divergesAt !== null && index >= divergesAt ? 'differs' : '';
   const unsynced = index > (member.status?.durableIndex ?? 0) ? 'unsynced' : '';
-  const title = describeEntry(cell, state === 'committed');
+  const title = describeEntry(withoutHiddenValue(cell), state === 'committed');
   return (
     <td
       class={`entry ${state} ${termClass(cell.term)} ${differs} ${unsynced} ${folded}`}

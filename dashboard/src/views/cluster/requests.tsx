@@ -9,7 +9,7 @@ import { fromText } from '../../data/bytes.js';
 import { NO_LEASE, singleKey } from '../../data/key-store.js';
 import { NO_NODE } from '../../sources/source.js';
 import { applyAction } from '../../state/commands.js';
-import { live } from '../../state/data.js';
+import { live, typedPairs } from '../../state/data.js';
 import {
   calls,
   showToast,
@@ -53,6 +53,7 @@ export function KeyForm({ member }: { member: MemberStatus | undefined }) {
       class="key-form"
       onSubmit={(event) => {
         event.preventDefault();
+        typedPairs.add(`${key}=${value}`);
         void send({ type: 'set', key, value, via, once });
       }}
     >

@@ -23,7 +23,7 @@ import { DeleteKey } from './deletion.js';
 import { Editor } from './editor.js';
 import { deadlineOf, isDeadline } from '#core/api/reserved.js';
 import { LeaseTime } from './lists.js';
-import { isCandidate, LockQueue } from './locks.js';
+import { isLock, LockQueue } from './locks.js';
 import { ErrorNotice } from './login.js';
 import { Value } from './value.js';
 import { Versions, type KeyState } from './versions.js';
@@ -96,7 +96,7 @@ export function KeyDetails({ store, name }: Props) {
       {past === null && pair !== null && (
         <>
           <Metadata pair={pair} etcd={live.value?.store} />
-          {live.value && isCandidate(pair) && <LockQueue etcd={live.value.store} pair={pair} />}
+          {live.value && isLock(pair) && <LockQueue etcd={live.value.store} pair={pair} />}
           <Value name={name} value={pair.value} />
         </>
       )}

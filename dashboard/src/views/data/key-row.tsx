@@ -5,18 +5,22 @@ import { t } from '../../texts/translations.js';
 import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
 import { Icon } from '../widgets/icon.js';
 import { ShortValue, TimeLeft } from './cells.js';
-import { CandidateCell, isCandidate } from './locks.js';
+import { CandidateCell, useIsLock } from './locks.js';
 
 export type Style = Readonly<Record<string, number>>;
+
+export const ValuesSwitch = () => (
+  <button type="button" class="text" onClick={() => (showsValues.value = !showsValues.value)}>
+    {showsValues.value ? t('hide values') : t('show values')}
+  </button>
+);
 
 export function ColumnHeadings() {
   return (
     <div class="column-headings">
       <span class="grows">{t('name')}</span>
       <span class="value-cell">
-        <button type="button" class="text" onClick={() => (showsValues.value = !showsValues.value)}>
-          {showsValues.value ? t('hide values') : t('show values')}
-        </button>
+        <ValuesSwitch />
       </span>
       <span class="time-cell">{t('expires in')}</span>
     </div>
@@ -38,6 +42,7 @@ export function KeyRow({ store, pair: listed, name, style = {} }: Props) {
     [listed.modRevision],
     NO_REFRESH,
   );
+  const isLock = useIsLock(pair);
   return (
     <div class="tree-row key" style={style}>
       <button
@@ -47,7 +52,7 @@ export function KeyRow({ store, pair: listed, name, style = {} }: Props) {
       >
         <bdi>{name}</bdi>
       </button>
-      {etcd && isCandidate(pair) ? (
+      {etcd && isLock ? (
         <span class="value-cell lock-candidate">
           <CandidateCell etcd={etcd} pair={pair} />
         </span>

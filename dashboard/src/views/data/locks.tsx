@@ -1,14 +1,16 @@
 /**
  * Shows who holds a lock, and who waits. In etcd's recipe, each candidate writes the key `NAME/LEASE`, with its lease
- * in hexadecimal, and the oldest key below `NAME/` wins. An election has the same keys.
+ * in hexadecimal, and the oldest key below `NAME/` wins.
+ * Services register under such keys too, with an address as the value. So a key counts as a lock only if it also has a
+ * lock's value. An election looks exactly like such a registry, so it appears as ordinary keys.
  */
 import { formatShortKey, type Bytes } from '../../data/bytes.js';
 import { hexId, type Etcd } from '../../data/etcd.js';
-import { addLease, NO_LEASE, type Pair } from '../../data/key-store.js';
-import { showKey } from '../../state/data.js';
+import { addLease, NO_LEASE, readValue, type Pair } from '../../data/key-store.js';
+import { live, showKey, showsValues } from '../../state/data.js';
 import { t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
-import { usePolled } from '../widgets/hooks.js';
+import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
 import { ROW_REFRESH_MS, ShortValue } from './cells.js';
 import { ErrorNotice } from './login.js';
 import { readStamps, TimeAndUser } from './stamps.js';
@@ -21,8 +23,24 @@ interface Props {
   readonly pair: Pair;
 }
 
-export const isCandidate = ({ key, lease }: Pair): boolean =>
+const isCandidate = ({ key, lease }: Pair): boolean =>
   lease !== NO_LEASE && key.endsWith(`/${hexId(lease)}`);
+
+/** Relevo's library writes its host and process into the value. etcd's clients leave it empty. */
+const LOCK_VALUE = /^$| pid \d+$/;
+
+/** `pair` must have its value. */
+export const isLock = (pair: Pair): boolean => isCandidate(pair) && LOCK_VALUE.test(pair.value);
+
+/** Like `isLock`, for a pair without its value. It reads the value only if the key has the name of a candidate. */
+export function useIsLock(pair: Pair): boolean {
+  const check = async (): Promise<boolean> => {
+    if (live.value === null || !isCandidate(pair)) return false;
+    const value = await readValue(live.value.store, pair.key);
+    return value !== null && LOCK_VALUE.test(value);
+  };
+  return usePolled(check, [pair.modRevision, pair.lease], NO_REFRESH).value ?? false;
+}
 
 const folderOf = ({ key }: Pair): Bytes => key.slice(0, key.lastIndexOf('/') + 1);
 
@@ -61,8 +79,8 @@ export function LockQueue({ etcd, pair }: Props) {
     ROW_REFRESH_MS,
   );
   return (
-    <section class="lock-queue" aria-label={t('Lock or election')}>
-      <h3>{t('Lock or election')}</h3>
+    <section class="lock-queue" aria-label={t('Lock')}>
+      <h3>{t('Lock')}</h3>
       <ErrorNotice error={error} />
       <ol>
         {queue?.pairs.map((each, place) => (
@@ -92,10 +110,11 @@ const Role = ({ holds }: { holds: boolean }) => (
   <span class={`lock-role ${holds ? 'good' : ''}`}>{holds ? t('holds the lock') : t('waits')}</span>
 );
 
-/** Relevo's library writes its host and process into the value. etcd's clients leave it empty. */
-const CandidateName = ({ etcd, pair }: Props) => (
-  <ShortValue store={etcd} pair={pair} ifEmpty={t('lease {id}', { id: pair.lease })} />
-);
+function CandidateName({ etcd, pair }: Props) {
+  const lease = t('lease {id}', { id: pair.lease });
+  if (!showsValues.value) return <i class="note">{lease}</i>;
+  return <ShortValue store={etcd} pair={pair} ifEmpty={lease} />;
+}
 
 /** An ordinary key, or a candidate for a longer name, blocks the later candidates too. */
 const BlockingKey = ({ name }: { name: Bytes }) => (

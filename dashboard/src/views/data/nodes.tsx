@@ -7,12 +7,13 @@ import { useMemo, useState } from 'preact/hooks';
 import { escapeInvisible, formatShortKey } from '../../data/bytes.js';
 import { splitLines } from '../../data/value-format.js';
 import { NO_NODE, type DataFile, type ReplicaKeys } from '../../sources/source.js';
-import { showKey } from '../../state/data.js';
+import { hidesLiveValues, live, showKey } from '../../state/data.js';
 import { frames, names, source } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { formatBytes, formatKeyCount } from '../formats.js';
 import { usePolled } from '../widgets/hooks.js';
 import { LongList } from '../widgets/long-list.js';
+import { ValuesSwitch } from './key-row.js';
 import { LoginGate } from './login.js';
 import { LINE_HEIGHT } from './value.js';
 
@@ -142,10 +143,15 @@ export function Files() {
               <option key={path} value={path}>{`${path} (${formatBytes(bytes)})`}</option>
             ))}
           </select>
+          {live.value && <ValuesSwitch />}
         </div>
-        <LongList class="code" count={lines.length} rowHeight={LINE_HEIGHT} label={t('contents')}>
-          {(index) => escapeInvisible(lines[index] ?? '')}
-        </LongList>
+        {hidesLiveValues.value ? (
+          <p class="empty">{t('Files contain values, and values are hidden.')}</p>
+        ) : (
+          <LongList class="code" count={lines.length} rowHeight={LINE_HEIGHT} label={t('contents')}>
+            {(index) => escapeInvisible(lines[index] ?? '')}
+          </LongList>
+        )}
       </section>
     </LoginGate>
   );

@@ -51,7 +51,7 @@ export function Value({ name, value }: { name: Bytes; value: Bytes }) {
         </span>
         <span class="note grows">{formatBytes(value.length)}</span>
         {isSecureContext && (
-          <button type="button" class="text" onClick={() => copy(value, format)}>
+          <button type="button" class="text" onClick={() => void copy(value, format)}>
             {t('copy')}
           </button>
         )}
@@ -93,11 +93,14 @@ function tokenClass(token: string): string {
   return token.startsWith('"') ? 'string' : 'literal';
 }
 
-function copy(value: Bytes, format: Format): void {
-  navigator.clipboard.writeText(format === 'hex' ? toHex(value) : (toText(value) ?? '')).then(
-    () => showToast(t('the value is copied')),
-    () => showToast(t('the browser does not allow copying')),
-  );
+/** Browsers offer a clipboard only over HTTPS and on localhost. */
+async function copy(value: Bytes, format: Format): Promise<void> {
+  try {
+    await navigator.clipboard.writeText(format === 'hex' ? toHex(value) : (toText(value) ?? ''));
+    showToast(t('the value is copied'));
+  } catch {
+    showToast(t('the browser does not allow copying'));
+  }
 }
 
 function download(name: Bytes, value: Bytes): void {

@@ -31,8 +31,8 @@ export async function buildDashboard(output) {
   const worker = await bundle(output, 'src/sources/worker.ts');
   const style = await bundle(output, 'src/style.css');
   const main = await bundle(output, 'src/main.tsx', {
-    WORKER_FILE: JSON.stringify(`/${worker}`),
-    LESSONS_FILE: JSON.stringify(`/${await writeLessons(output)}`),
+    WORKER_FILE: JSON.stringify(worker),
+    LESSONS_FILE: JSON.stringify(await writeLessons(output)),
   });
   const html = readFileSync(join(here, 'index.html'), 'utf8')
     .replace('STYLE_FILE', style)

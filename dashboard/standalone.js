@@ -18,10 +18,10 @@ const site = fileURLToPath(new URL('../dist/site', import.meta.url));
 const read = (name) => readFileSync(join(site, name), 'utf8');
 
 const html = read('index.html');
-const [, style] = /href="\/(main-\w+\.css|style-\w+\.css)"/.exec(html);
-const [, script] = /src="\/(main-\w+\.js)"/.exec(html);
+const [, style] = /href="(main-\w+\.css|style-\w+\.css)"/.exec(html);
+const [, script] = /src="(main-\w+\.js)"/.exec(html);
 const files = readdirSync(site).filter((name) => ![style, script, 'index.html'].includes(name));
-const texts = Object.fromEntries(files.map((name) => [`/${name}`, read(name)]));
+const texts = Object.fromEntries(files.map((name) => [name, read(name)]));
 
 // The second argument is a function, because `$` is special in a replacement string.
 const standalone = html

@@ -1,6 +1,6 @@
 /**
  * Decides which HTTP requests the dashboard's server allows. Another web site could send requests from the browser of
- * an authorised user (cross-site request forgery). So the guard checks the host name and the origin of each request,
+ * an authorised user (cross-site request forgery). So the guard checks the host name and the origin of a request,
  * and the API also needs a token that no other site knows. A proxy without a token allows only reads from its own
  * machine. Each check returns null if the request is allowed.
  */
@@ -30,14 +30,22 @@ export class Guard {
     this.#isLoopback = isLoopback(host);
   }
 
-  /** Checks the host name and the origin. Every request to the dashboard must pass this. */
+  /** Checks the host name and the origin. Every request to the API must pass this. */
   checkOrigin(request: IncomingMessage): Denial | null {
+    return this.checkHost(request) ?? this.#checkCrossSite(request);
+  }
+
+  /**
+   * This is enough for the static files, which are public. The page then loads even if a reverse proxy has changed the
+   * header Host, and can show why the API refuses it.
+   */
+  checkHost(request: IncomingMessage): Denial | null {
     const name = hostOf(request.headers.host ?? '').toLowerCase();
     if (!this.#isAllowedHost(name)) {
       const text = `the dashboard is not available under the name ${name.slice(0, 80) || '(none)'}; add the name to DASHBOARD_HOSTS`;
       return { status: 421, text };
     }
-    return this.#checkCrossSite(request);
+    return null;
   }
 
   /** Whether even a viewer on this machine needs the token to read. */
@@ -101,7 +109,9 @@ export class Guard {
 
 const CROSS_SITE: Denial = {
   status: 403,
-  text: 'the request comes from another web page; only the dashboard of this proxy may send it',
+  text:
+    'the request comes from another web page, or a reverse proxy has changed its header Host; ' +
+    'nginx needs the line: proxy_set_header Host $http_host;',
 };
 
 const FORWARDING_HEADERS = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host', 'x-real-ip'];

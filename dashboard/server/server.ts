@@ -132,9 +132,12 @@ export class DashboardServer {
     }
     const url = new URL(target, BASE_URL);
     const exchange = { request, response, url, keepOpen };
-    const denial = this.#guard.checkOrigin(request) ?? this.#checkAccess(request, url);
+    const isStatic = !url.pathname.startsWith('/api/');
+    const denial = isStatic
+      ? this.#guard.checkHost(request)
+      : (this.#guard.checkOrigin(request) ?? this.#checkAccess(request, url));
     if (denial !== null) deny(response, denial);
-    else if (!url.pathname.startsWith('/api/')) this.#answerStaticFile(exchange);
+    else if (isStatic) this.#answerStaticFile(exchange);
     else if (url.pathname.startsWith(DATA_PATH)) this.#answerData(exchange);
     else if (!this.#login.checkLoginRequired()) this.#answerApi(exchange);
     else this.#answerAfterLogin(exchange).catch(failResponse(response, COMPONENT_NAME));
@@ -164,6 +167,8 @@ export class DashboardServer {
 
   #answerData({ request, response, url, keepOpen }: Exchange): void {
     keepOpen(ANSWER_MS_MAX);
+    // Otherwise nginx delays the events of a watch, and writes large values to temporary files.
+    response.setHeader('x-accel-buffering', 'no');
     if (request.method !== 'POST') {
       response.setHeader('allow', 'POST');
       sendText(response, 405, "etcd's API accepts only POST requests");
@@ -182,8 +187,8 @@ export class DashboardServer {
   }
 
   #checkAccess(request: IncomingMessage, { pathname }: URL): Denial | null {
-    // The static files and /api/about need no dashboard token, because the browser needs them to start.
-    if (!pathname.startsWith('/api/') || pathname === '/api/about') return null;
+    // The page learns from /api/about that it must ask for the token.
+    if (pathname === '/api/about') return null;
     const [, , route = ''] = pathname.split('/');
     if (this.#isOverEtcd && NODE_ROUTES.has(route)) return { status: 403, text: ONLY_ETCD };
     const isWrite = WRITE_ROUTES.has(route) || this.#dataApi.isWrite(pathname);

@@ -65,7 +65,7 @@ export class ProxyApi {
     this.dashboardToken = dashboardToken;
   }
 
-  /** Requests `/api/` plus `path`. Rejects with a `Refusal`, or with an Error if there is no answer. */
+  /** Requests `api/` plus `path`. Rejects with a `Refusal`, or with an Error if there is no answer. */
   async json<Answer>(path: string, request: Request = {}): Promise<Answer> {
     const response = await this.open(path, request);
     return (await response.json().catch(explainFailure(request))) as Answer;
@@ -122,8 +122,15 @@ export class ProxyApi {
     const lines = [body].flat().map((message) => JSON.stringify(message));
     const post = body && { method: 'POST', body: lines.join('\n') };
     const init = { headers, signal, cache: 'no-store', ...post } as const;
-    const response = await fetch(`/api/${path}`, init).catch(explainFailure(request));
+    const response = await fetch(`api/${path}`, init).catch(explainFailure(request));
     if (response.ok) return response;
+
+    // The API never answers in HTML, so this is the error page of a reverse proxy.
+    if (response.headers.get('content-type')?.startsWith('text/html') === true) {
+      const { status } = response;
+      if (status >= 500) return explainFailure(request)(status);
+      throw new Refusal(t('the reverse proxy has refused the request (HTTP {status})', { status }));
+    }
     throw new Refusal(await response.text().catch(explainFailure(request)), response.status);
   }
 }

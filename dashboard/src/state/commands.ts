@@ -139,7 +139,7 @@ function switchSource(next: Source): void {
 /** Sets `hasLive` if a proxy answers, so that the header can offer its cluster. */
 export function detectLiveCluster(): void {
   if (isStandalone) return;
-  void fetch('/api/about').then(
+  void fetch('api/about').then(
     ({ ok }) => (hasLive.value = ok),
     () => undefined,
   );

@@ -257,6 +257,10 @@ export const DATA_TEXTS = {
     'solo lectura: el ajuste CONTROL del proxy está desactivado',
     'lecture seule : le réglage CONTROL du proxy est désactivé',
   ],
+  'the reverse proxy has refused the request (HTTP {status})': [
+    'el proxy inverso ha rechazado la petición (HTTP {status})',
+    'le proxy inverse a refusé la requête (HTTP {status})',
+  ],
   'This dashboard needs a token': [
     'Este panel necesita un código de acceso',
     'Ce tableau de bord demande un jeton',

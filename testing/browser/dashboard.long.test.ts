@@ -10,6 +10,7 @@ import { testLayout } from './layout-tests.js';
 import { testLecture, testOwnLessons } from './lecture-tests.js';
 import { testLessons } from './lesson-tests.js';
 import { testControls, testCopies, testLostProxy } from './live-tests.js';
+import { testNginx } from './nginx-tests.js';
 import { testPicture } from './picture-tests.js';
 import { testPlayground } from './playground-tests.js';
 import { testToken } from './token-tests.js';
@@ -30,4 +31,5 @@ needs('chromium-headless-shell, or CHROMIUM_PATH', CHROMIUM !== undefined)('the 
   describe('data', testDataBrowser);
   describe('layout', testLayout);
   testEtcd();
+  testNginx();
 });

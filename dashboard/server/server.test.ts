@@ -75,7 +75,7 @@ function skipTime(ms: number): void {
   jest.spyOn(performance, 'now').mockReturnValue(performance.now() + ms);
 }
 
-test.each(['state', 'past', 'events'])(
+test.each(['state', 'past', 'state?after='])(
   '%s needs the token, the own page and root',
   async (path) => {
     expect(await statusOf(path, 'root')).toBe(200);
@@ -103,11 +103,22 @@ test('an outage admits only the viewers who were admitted last, and only for a m
   expect(await statusOf('state', 'root')).toBe(503);
 });
 
-test('the events end when their viewer loses the right', async () => {
-  const events = await get('events', 'former');
+test('the polls are refused when their viewer loses the right', async () => {
+  expect(await statusOf('state?after=', 'former')).toBe(200);
   rootTokens = ['root'];
-  skipTime(1_000);
-  expect(await events.text()).toContain('event: renew');
+  skipTime(2_001);
+  expect(await statusOf('state?after=', 'former')).toBe(401);
+});
+
+test.each([
+  ['br, gzip', 'gzip'],
+  ['gzip;q=0.5', 'gzip'],
+  ['gzip; q=0.0', null],
+  ['identity', null],
+])('a viewer that accepts %s gets the encoding %s', async (accepted, encoding) => {
+  const response = await get('state', 'root', { 'accept-encoding': accepted });
+  expect(response.headers.get('content-encoding')).toBe(encoding);
+  expect(await response.json()).toHaveProperty('cursor');
 });
 
 posixTest(
@@ -122,11 +133,10 @@ posixTest(
     await once(supervisor.listen(SUPERVISOR_SOCKET), 'listening');
     try {
       dashboard = createDashboard({ SUPERVISOR_SOCKET });
-      const events = await get('events', '');
+      await get('state', '');
       const files = async () => (await get('files/1', '')).text();
       await until('the supervisor has answered', async () => /secret|rights/.test(await files()));
       expect(await files()).toContain('your rights are unknown');
-      await events.body?.cancel();
     } finally {
       supervisor.close().closeAllConnections();
       rmSync(folder, { recursive: true });

@@ -4,8 +4,7 @@
  *
  *   GET  /                       the dashboard and its files
  *   GET  /api/about              what this viewer may see and do, and the names of cluster, proxy and nodes
- *   GET  /api/events             the state of the cluster, continuously (server-sent events)
- *   GET  /api/state              the same, once
+ *   GET  /api/state?after=CURSOR the state of the cluster, and what has happened since an earlier answer
  *   GET  /api/past               earlier states, recorded while a dashboard was open
  *   GET  /api/keys?prefix=&node= the first keys of one node, without values
  *   GET  /api/files/NODE[/PATH]  the files of a node's data directory, or one of them (null if it is gone)
@@ -38,7 +37,8 @@ import { IdempotencyCache } from './idempotency-cache.js';
 import { DashboardLogin } from './login.js';
 import { readBuiltDashboard } from './static-files.js';
 import { ClusterWatch, type ClusterAccess } from './status/cluster-watch.js';
-import { EventStreams, VIEWERS_MAX } from './status/event-streams.js';
+import { PollingLogins } from './status/polling-logins.js';
+import { StatusUpdates } from './status/status-updates.js';
 import { Supervisor, type ProcessListener } from './supervisor.js';
 import { sendRound } from './traffic.js';
 import { TextBuffer } from '#services/proxy/process/api/gateway/text-buffer.js';
@@ -82,7 +82,7 @@ interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly url: URL;
-  /** Sets the idle timeout of this response, in ms. Infinity removes it. */
+  /** Sets the idle timeout of this response, in ms. */
   readonly keepOpen: KeepOpen;
 }
 
@@ -93,7 +93,8 @@ export class DashboardServer {
   readonly #dataApi: DataApi;
   readonly #watch: ClusterWatch;
   readonly #guard: Guard;
-  readonly #streams: EventStreams;
+  readonly #updates: StatusUpdates;
+  readonly #pollingLogins = new PollingLogins();
   /** The static files, or null if the dashboard was not built. */
   readonly #staticFiles = readBuiltDashboard();
   readonly #idempotency = new IdempotencyCache<ActionAnswer>();
@@ -118,7 +119,7 @@ export class DashboardServer {
       proxyName: config.name,
       isOverEtcd: this.#isOverEtcd,
     });
-    this.#streams = new EventStreams(this.#watch, () => this.#login.checkLoginRequired());
+    this.#updates = new StatusUpdates(this.#watch);
   }
 
   /** Answers a request. Returns false, without answering, if the dashboard is turned off. */
@@ -145,10 +146,10 @@ export class DashboardServer {
   }
 
   async #answerAfterLogin(exchange: Exchange): Promise<void> {
-    const { request, response, url } = exchange;
+    const { response, url } = exchange;
     let isAuthorised: boolean;
     try {
-      isAuthorised = await this.#authorise(request);
+      isAuthorised = await this.#authorise(exchange);
     } catch (error) {
       sendText(response, 503, String(error));
       return;
@@ -161,8 +162,11 @@ export class DashboardServer {
     else deny(response, { status: 401, text: `this needs the login of a user ${who}` });
   }
 
-  #authorise({ socket, headers }: IncomingMessage): Promise<boolean> {
-    return this.#login.authorise(socket.remoteAddress ?? '', headers.authorization);
+  #authorise({ request: { socket, headers }, url }: Exchange): Promise<boolean> {
+    const login = headers.authorization ?? '';
+    const check = () => this.#login.authorise(socket.remoteAddress ?? '', login);
+    const isPoll = url.pathname === '/api/state' && url.searchParams.has('after');
+    return isPoll ? this.#pollingLogins.authorise(login, check) : check();
   }
 
   #answerData({ request, response, url, keepOpen }: Exchange): void {
@@ -183,7 +187,7 @@ export class DashboardServer {
   }
 
   close(): void {
-    this.#streams.close();
+    this.#updates.stop();
   }
 
   #checkAccess(request: IncomingMessage, { pathname }: URL): Denial | null {
@@ -209,7 +213,7 @@ export class DashboardServer {
     } else {
       const file = this.#staticFiles.get(url.pathname);
       if (file === undefined) sendText(response, 404, 'no such page; the dashboard is at /');
-      else send(response, 200, file.data, file.type, file.caching);
+      else file.body.send(response, file.type, file.caching);
     }
   }
 
@@ -239,9 +243,8 @@ export class DashboardServer {
       keepOpen(ANSWER_MS_MAX);
     }
     if (route === 'about') sendJson(response, JSON.stringify(this.#about(exchange)));
-    else if (route === 'state') sendJson(response, this.#streams.snapshot());
-    else if (route === 'past') sendJson(response, this.#streams.historyJson);
-    else if (route === 'events') this.#openStream(exchange);
+    else if (route === 'state') this.#updates.after(searchParams.get('after') ?? '').send(response);
+    else if (route === 'past') this.#updates.past.send(response);
     else if (route === 'action')
       this.#answerAction(exchange).catch(failResponse(response, COMPONENT_NAME));
     else if (route === 'traffic' && /^\d{1,15}$/.test(id))
@@ -274,29 +277,6 @@ export class DashboardServer {
       processes: config.dashboard.control && supervisor !== null,
       nodes: nodes().map(({ id }) => ({ id, name: nameOf(id) })),
     };
-  }
-
-  #openStream({ request, response, url, keepOpen }: Exchange): void {
-    if (this.#streams.size >= VIEWERS_MAX) {
-      sendText(
-        response,
-        503,
-        `${VIEWERS_MAX} dashboards are already open, which is the limit; close one`,
-      );
-      return;
-    }
-    keepOpen(Infinity);
-    response.writeHead(200, {
-      'content-type': 'text/event-stream; charset=utf-8',
-      'cache-control': 'no-store',
-      // This tells nginx not to buffer the stream.
-      'x-accel-buffering': 'no',
-    });
-    this.#streams.add(
-      response,
-      String(request.headers['last-event-id'] ?? url.searchParams.get('last') ?? ''),
-      this.#login.checkLoginRequired() ? () => this.#authorise(request) : null,
-    );
   }
 
   async #answerAction({ request, response }: Exchange): Promise<void> {
@@ -429,6 +409,6 @@ function sendText(response: ServerResponse, status: number, message: string): vo
   send(response, status, `${message}\n`);
 }
 
-function sendJson(response: ServerResponse, text: string | Buffer): void {
+function sendJson(response: ServerResponse, text: string): void {
   send(response, 200, text, 'application/json');
 }

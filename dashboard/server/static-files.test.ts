@@ -27,7 +27,7 @@ describe('the page’s files', () => {
       '/main-0A1B2C3D.js',
     ]);
     expect(files?.get('/../package.json')).toBeUndefined();
-    expect(files?.get('/')?.data.toString()).toBe('<p>');
+    expect(files?.get('/')?.body.plain.toString()).toBe('<p>');
   });
 
   test('say what they are, and whether a browser may keep them', () => {

@@ -5,10 +5,11 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { CompressibleBody } from './compressible-body.js';
 
 export interface StaticFile {
   readonly type: string;
-  readonly data: Buffer;
+  readonly body: CompressibleBody;
   /** The value of the header cache-control. */
   readonly caching: string;
 }
@@ -37,10 +38,10 @@ export function readStaticFiles(directory: string): ReadonlyMap<string, StaticFi
     const type = CONTENT_TYPES[extname(name)];
     if (type === undefined) continue;
     const path = `/${name.replaceAll('\\', '/')}`;
-    const data = readFileSync(join(directory, name));
+    const body = new CompressibleBody(readFileSync(join(directory, name)));
     // A name with a hash changes with the contents, so a browser may keep the file forever.
     const caching = /-[A-Z0-9]{8}\./.test(name) ? 'max-age=31536000, immutable' : 'no-store';
-    files.set(path, { type, data, caching });
+    files.set(path, { type, body, caching });
   }
   const index = files.get('/index.html');
   if (index === undefined) return null;

@@ -1,5 +1,5 @@
 /**
- * Reduces how often nodes and proxies send the state of a busy cluster to the dashboard. Under load, an update is most
+ * Reduces how often nodes send the state of a busy cluster to the dashboard. Under load, an update is most
  * expensive, and shows little more than changing numbers. So two of three updates are skipped.
  */
 

@@ -35,7 +35,7 @@ export interface HttpPortOptions {
   ) => boolean;
 }
 
-/** Sets how long this response may be idle. A stream passes Infinity, which removes the timeout. */
+/** Sets how long this response may be idle. */
 export type KeepOpen = (timeoutMs: number) => void;
 
 export interface HttpPort {
@@ -61,7 +61,7 @@ export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort>
       const { socket } = request;
       socket.setTimeout(IDLE_TIMEOUT_MS);
       response.once('close', () => socket.setTimeout(0));
-      route(options, request, response, (ms) => socket.setTimeout(ms === Infinity ? 0 : ms));
+      route(options, request, response, (ms) => socket.setTimeout(ms));
     },
     options.memory,
     PIPELINED_MAX,

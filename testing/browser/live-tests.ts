@@ -3,7 +3,7 @@ import { until } from '../end-to-end/fixture.js';
 import { fullSizeTest, live, open, sharedSite } from './site.js';
 import type { WatchedPage } from './watched-page.js';
 
-const LOST_CONNECTION = /ERR_CONNECTION_REFUSED|ERR_INCOMPLETE_CHUNKED|ERR_CONNECTION_RESET/;
+const LOST_CONNECTION = /ERR_CONNECTION_REFUSED|ERR_EMPTY_RESPONSE|ERR_CONNECTION_RESET/;
 
 /** The first or the last moment that the page can show, in ms. */
 const endOfHistory = async ({ page }: WatchedPage, end: 'min' | 'max'): Promise<number> =>
@@ -101,10 +101,16 @@ export function testLostProxy(): void {
     await watched.page.getByText(/Saved .* The leader \S+ answered/).waitFor();
     await untilHistoryHasGrown(watched, 2_500);
     // A second tab gets the past from the proxy.
+    const state = await fetch(`${site.origin}/api/state`, {
+      headers: { 'x-dashboard-token': site.token },
+    });
+    const { status } = (await state.json()) as { status: { atMs: number } };
     const other = await live(site);
     await other.leader();
-    const pastMs = (await endOfHistory(other, 'max')) - (await endOfHistory(other, 'min'));
-    expect(pastMs).toBeGreaterThan(2_000);
+    await until(
+      'the past has loaded',
+      async () => (await endOfHistory(other, 'min')) < status.atMs - 2_000,
+    );
     await other.end();
     await watched.end(LOST_CONNECTION);
   });
@@ -118,6 +124,7 @@ export function testLostProxy(): void {
     const isLost = async (): Promise<void> => {
       await page.getByText('The proxy does not answer.').waitFor();
       await page.getByText(/The cluster has sent no update for [1-9][\d.]* s/).waitFor();
+      await page.getByRole('heading', { name: 'out of date' }).waitFor();
       await watched.sees(leader, 'silent');
       expect(await page.locator('.states tr.leader, .ring .node.leader').count()).toBe(0);
       for (const text of ['no violation seen', '3 of 3 healthy', '● live']) {

@@ -55,8 +55,8 @@ export function testToken(): void {
   test('another refusal shows its reason, and not a dead proxy', async () => {
     const watched = await live();
     const { page } = watched;
-    const body = '32 dashboards are already open';
-    await page.route('**/api/events*', (route) => route.fulfill({ status: 503, body }));
+    const body = 'your rights are unknown';
+    await page.route('**/api/state*', (route) => route.fulfill({ status: 503, body }));
     await page.reload();
     await page.getByText(body).waitFor();
     await page.getByText('Its state is unknown').waitFor();

@@ -310,7 +310,7 @@ describe('a proxy', () =>
         body: JSON.stringify({ key: btoa('a') }),
       });
       expect(await read.text()).toContain('user name is empty');
-      for (const path of ['state', 'past', 'events']) {
+      for (const path of ['state', 'past', 'state?after=']) {
         expect(await statusOf(path)).toBe(expected);
         expect(await statusOf(path, 'wrong.1')).toBe(expected);
         expect(await statusOf(path, root)).toBe(200);

@@ -112,10 +112,6 @@ export class ClusterWatch {
     return this.#options.view().leader !== 0;
   }
 
-  get highestCommitIndex(): number {
-    return Math.max(0, ...this.#nodeWatches.map(({ report }) => report?.status?.commitIndex ?? 0));
-  }
-
   status(): ClusterStatus {
     if (this.isWatching) this.#syncWatchesWithMembers();
     const { view, cluster, proxyName, isOverEtcd } = this.#options;

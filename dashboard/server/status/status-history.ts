@@ -3,6 +3,7 @@
  * the recent past. They are recorded only while some dashboard is open.
  */
 import type { ClusterStatus, MemberStatus } from '#proto/generated/relevo/v1/status.js';
+import { CompressibleBody } from '../compressible-body.js';
 
 const INTERVAL_MS = 2_000;
 /** This covers ten minutes, and needs one or two megabytes. */
@@ -13,25 +14,26 @@ const LOG_ENTRIES_MAX = 18;
 export class StatusHistory {
   readonly #statuses: string[] = [];
   #recordedAtMs = -Infinity;
-  /** All responses share this buffer, so slow readers need no copies. */
-  #json: Buffer | null = null;
+  /** All responses share this body, so slow readers need no copies. */
+  #json: CompressibleBody | null = null;
 
   /** Records a status if `INTERVAL_MS` has passed since the last one. `status` is called only then. */
   record(status: () => ClusterStatus, atMs: number): void {
     if (atMs - this.#recordedAtMs < INTERVAL_MS) return;
     this.#recordedAtMs = atMs;
-    const current = status();
-    this.#statuses.push(
-      JSON.stringify({ ...current, members: current.members.map(withoutOldEntries) }),
-    );
+    this.#statuses.push(JSON.stringify(withShortLogs(status())));
     if (this.#statuses.length > STATUSES_MAX) this.#statuses.shift();
     this.#json = null;
   }
 
   /** The statuses as a JSON array, oldest first. */
-  get json(): Buffer {
-    return (this.#json ??= Buffer.from(`[${this.#statuses.join()}]`));
+  get json(): CompressibleBody {
+    return (this.#json ??= new CompressibleBody(`[${this.#statuses.join()}]`));
   }
+}
+
+export function withShortLogs(status: ClusterStatus): ClusterStatus {
+  return { ...status, members: status.members.map(withoutOldEntries) };
 }
 
 function withoutOldEntries(member: MemberStatus): MemberStatus {

@@ -1,10 +1,8 @@
 /** The `Source` for a running cluster. It uses the HTTP API of the proxy (dashboard/server/server.ts). */
-import { batch } from '@preact/signals';
 import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
 import type { Action } from '#simulator/playground/index.js';
 import { Etcd } from '../data/etcd.js';
 import { t } from '../texts/translations.js';
-import { LiveStream } from './live-stream.js';
 import { Refusal, type ProxyApi } from './proxy-api.js';
 import type {
   ActionAnswer,
@@ -14,6 +12,7 @@ import type {
   Source,
   SourceEvents,
 } from './source.js';
+import { StatusPoller } from './status-poller.js';
 
 /** The response of `/api/about`. */
 interface About {
@@ -39,8 +38,7 @@ export class LiveSource implements Source {
   readonly about: About;
   readonly api: ProxyApi;
   readonly store: Etcd;
-  #stream: LiveStream | null = null;
-  #isClosed = false;
+  #poller: StatusPoller | null = null;
 
   /** Rejects if the dashboard's server has no cluster. */
   static async open(api: ProxyApi): Promise<LiveSource> {
@@ -53,15 +51,9 @@ export class LiveSource implements Source {
     this.store = new Etcd(api);
   }
 
-  /** Loads the recent past from the proxy, then follows the cluster. */
-  async subscribe(events: SourceEvents): Promise<void> {
-    if (!this.about.seesCluster) return;
-    const past = await this.api.json<readonly ClusterStatus[]>('past').catch(() => []);
-    if (this.#isClosed) return;
-    batch(() => {
-      for (const status of past) events.frame({ status });
-    });
-    this.#stream = new LiveStream(this.api, events);
+  /** Follows the cluster, if the viewer may see it. */
+  subscribe(events: SourceEvents): void {
+    if (this.about.seesCluster) this.#poller = new StatusPoller(this.api, events);
   }
 
   get readOnlyReason(): string | null {
@@ -137,8 +129,7 @@ export class LiveSource implements Source {
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#stream?.close();
+    this.#poller?.close();
   }
 }
 

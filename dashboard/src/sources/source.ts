@@ -52,12 +52,14 @@ export interface DataFile {
 export interface SourceEvents {
   /** Each frame is newer than all before, except after `restarted`. */
   frame(frame: Frame): void;
+  /** Adds frames from before the first one, oldest first. */
+  past?(frames: readonly Frame[]): void;
   lines(lines: readonly FeedLine[]): void;
   /** A new history begins. Discard all frames and lines. */
   restarted(): void;
   /** The history after this time was replaced. Discard everything later. */
   forked(atMs: number): void;
-  /** Reports for how many ms the source has been silent, or null when it sends data again. */
+  /** Reports the age in ms of a frame that may be out of date, or null when the newest frame is current again. */
   silence(ms: number | null): void;
   /** Shows an error to the user. Null removes it. */
   error(text: string | null): void;

@@ -1,5 +1,5 @@
 /**
- * The clock for animations. Only 10 to 25 frames (statuses of the cluster) arrive per second, so this interpolates the
+ * The clock for animations. Only 4 to 25 frames (statuses of the cluster) arrive per second, so this interpolates the
  * time between two frames. Timers and messages in flight then move smoothly.
  */
 import { effect, signal } from '@preact/signals';

@@ -47,6 +47,10 @@ const events: SourceEvents = {
     timeline.add(next);
     timelineVersion.value += 1;
   },
+  past(frames) {
+    timeline.addPast(frames);
+    timelineVersion.value += 1;
+  },
   lines(lines) {
     timeline.addLines(lines);
   },
@@ -162,7 +166,7 @@ export async function openLive(): Promise<boolean> {
   events.restarted();
   hasLive.value = true;
   switchSource(live);
-  await live.subscribe(events);
+  live.subscribe(events);
   return true;
 }
 

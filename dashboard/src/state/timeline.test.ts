@@ -62,3 +62,11 @@ test('old frames are thinned, new ones stay', () => {
   );
   expect(times(timeline)[0]).toBe(0);
 });
+
+test('a past that loads late goes before the known frames', () => {
+  const leader = memberOf(1, 'leader', 1);
+  const timeline = timelineOf(frameAt(20, leader), frameAt(30, leader));
+  timeline.addPast([frameAt(0), frameAt(10, leader), frameAt(25, leader)]);
+  expect(times(timeline)).toEqual([0, 10, 20, 30]);
+  expect(timeline.periods.map(({ fromMs }) => fromMs)).toEqual([0, 10]);
+});

@@ -43,6 +43,17 @@ export class Timeline {
     if (this.frames.length > FRAMES_MAX) this.#thinOutOldFrames();
   }
 
+  /** Inserts those of the frames that are older than all known ones. */
+  addPast(past: readonly Frame[]): void {
+    const known = this.frames;
+    const firstMs = known[0]?.status.atMs ?? Infinity;
+    const older = past.filter(({ status }) => status.atMs < firstMs);
+
+    this.frames = [];
+    this.periods = [];
+    for (const frame of [...older, ...known]) this.add(frame);
+  }
+
   addLines(lines: readonly FeedLine[]): void {
     for (const line of lines) addToFeed(this.lines, line, LINES_MAX);
   }

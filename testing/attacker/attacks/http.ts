@@ -22,7 +22,7 @@ const PAGES = [
   '/version',
   '/metrics',
   '/api/about',
-  '/api/events',
+  '/api/state?after=0.0.0',
   '/api/state',
   '/api/past',
   ...POST_PAGES,

@@ -8,6 +8,7 @@ interface LiveEvent {
   readonly status: ClusterStatus;
   readonly feed: readonly FeedLine[];
   readonly from: number;
+  readonly cursor: string;
 }
 
 interface Answer {
@@ -47,31 +48,6 @@ function ask(
 
 async function state(cluster: Cluster): Promise<LiveEvent> {
   return JSON.parse((await ask(cluster, '/api/state')).text) as LiveEvent;
-}
-
-/** Reads the given number of events from a stream. */
-function events(
-  cluster: Cluster,
-  count: number,
-  lastId = '',
-): Promise<readonly (readonly [id: string, event: LiveEvent])[]> {
-  const port = cluster.proxies[0]?.httpPort ?? 0;
-  const headers = lastId === '' ? {} : { 'last-event-id': lastId };
-  return new Promise((resolve, reject) => {
-    const asked = request({ host: '127.0.0.1', port, path: '/api/events', headers }, (response) => {
-      let text = '';
-      response.setEncoding('utf8');
-      response.on('data', (piece: string) => {
-        text += piece;
-        const found = [...text.matchAll(/^id: (.*)\ndata: (.*)\n\n/gm)];
-        if (found.length < count) return;
-        asked.destroy();
-        resolve(found.map(([, id = '', data = '']) => [id, JSON.parse(data) as LiveEvent]));
-      });
-    });
-    asked.on('error', reject);
-    asked.end();
-  });
 }
 
 const JSON_TYPE = { 'content-type': 'application/json' };
@@ -184,16 +160,22 @@ describe('a dashboard that may act', () => {
 });
 
 describe('a dashboard of a deployment', () => {
-  test('R62 shows the cluster, resumes a broken stream, does not act, and shows nothing to strangers', async () => {
+  test('R62 shows the cluster, continues after a cursor, does not act, and shows nothing to strangers', async () => {
     const { cluster } = await sharedCluster();
-    const first = await events(cluster, 3);
-    const [lastId = '', newest] = first.at(-1) ?? [];
-    expect(newest?.status.members).toHaveLength(3);
-    const [next] = await events(cluster, 1, lastId);
-    // It resumes at the first line that the first stream had not sent.
-    expect(next?.[1].from).toBeGreaterThanOrEqual(Number(lastId.split('.')[1]));
-    const [anew] = await events(cluster, 1, 'other.5');
-    expect(anew?.[1].from).toBe(0);
+    const poll = async (cursor: string) =>
+      JSON.parse((await ask(cluster, `/api/state?after=${cursor}`)).text) as LiveEvent;
+    await until('there are events', async () => (await poll('')).feed.length > 0);
+    const first = await poll('');
+    expect(first.status.members).toHaveLength(3);
+    // It continues at the first line that the first answer did not have.
+    expect((await poll(first.cursor)).from).toBe(first.from + first.feed.length);
+    expect((await poll('other.5.0')).from).toBe(0);
+
+    const encodingOf = async (path: string, body?: string) =>
+      (await ask(cluster, path, { 'accept-encoding': 'gzip' }, body)).headers['content-encoding'];
+    for (const path of ['/', '/api/state', '/api/past'])
+      expect(await encodingOf(path)).toBe('gzip');
+    expect(await encodingOf('/api/v3/kv/range', '{"key":"YQ=="}')).toBeUndefined();
 
     const refused = async (headers: Readonly<Record<string, string>>, path = '/api/state') =>
       (await ask(cluster, path, headers)).status;

@@ -91,9 +91,12 @@ describe('hostile requests', () => {
   });
 
   test('pipelined requests that are never read leave no dashboard request running', async () => {
-    await exchange(proxy().httpPort, get('/api/events') + get('/api/keys').repeat(15));
-    await exchange(proxy().httpPort, get('/api/events') + get('/api/keys').repeat(15));
-    await exchange(proxy().httpPort, get('/api/events') + get('/api/keys').repeat(15));
+    // A watch never ends, so the other answers wait behind it.
+    const body = '{"create_request":{"key":"YQ=="}}';
+    const watch = `POST /api/v3/watch HTTP/1.1\r\nhost: localhost\r\ncontent-length: ${body.length}\r\n\r\n${body}`;
+    await exchange(proxy().httpPort, watch + get('/api/keys').repeat(15));
+    await exchange(proxy().httpPort, watch + get('/api/keys').repeat(15));
+    await exchange(proxy().httpPort, watch + get('/api/keys').repeat(15));
     expect(await exchange(proxy().httpPort, get('/api/keys'))).toMatch(/^HTTP\/1.1 200/);
   });
 

@@ -6,6 +6,7 @@ import { LiveSource } from '../../sources/live-source.js';
 import { forkLive, openLive, openPlayground, shareLink } from '../../state/commands.js';
 import {
   hasLive,
+  isDisconnected,
   isHelpOpen,
   isOverEtcd,
   isPresenting,
@@ -42,7 +43,8 @@ export function Header() {
   const open = source.value;
   const tooltip =
     open instanceof LiveSource ? [open.about.cluster, open.about.proxy].join(' ') : undefined;
-  const kind = isReplay.value ? 'replay' : sourceKind.value;
+  const presentKind = isDisconnected.value ? 'out of date' : sourceKind.value;
+  const kind = isReplay.value ? 'replay' : presentKind;
   return (
     <header>
       <h1 title={tooltip}>

@@ -13,6 +13,7 @@ import { testControls, testCopies, testLostProxy } from './live-tests.js';
 import { testNginx } from './nginx-tests.js';
 import { testPicture } from './picture-tests.js';
 import { testPlayground } from './playground-tests.js';
+import { testTabs } from './tab-tests.js';
 import { testToken } from './token-tests.js';
 
 needs('chromium-headless-shell, or CHROMIUM_PATH', CHROMIUM !== undefined)('the dashboard', () => {
@@ -29,6 +30,7 @@ needs('chromium-headless-shell, or CHROMIUM_PATH', CHROMIUM !== undefined)('the 
   describe('lessons', testLessons);
   describe('own lessons', testOwnLessons);
   describe('data', testDataBrowser);
+  describe('tabs', testTabs);
   describe('layout', testLayout);
   testEtcd();
   testNginx();

@@ -2,7 +2,7 @@
  * The data browser's client for a running cluster, Relevo or etcd. It uses etcd's JSON gateway, where bytes are base64,
  * 64-bit numbers are text, and default values are left out. Each method rejects as `ProxyApi.json` does.
  */
-import { Refusal, splitStream, type ProxyApi } from '../sources/proxy-api.js';
+import { readLines, Refusal, type ProxyApi } from '../sources/proxy-api.js';
 import { endOfPrefix, type Bytes } from './bytes.js';
 import {
   COUNT_ONLY,
@@ -14,11 +14,15 @@ import {
   type Query,
   type RangeResult,
 } from './key-store.js';
+import { SILENCE_MS, watchBriefly, type WatchUpdate } from './short-watch.js';
 
 const PERMISSION_DENIED = 7;
 const PERMISSIONS_TTL_MS = 10_000;
 /** Longer keys would make the request for the stamps too large. Their revisions are shown without a user. */
 const STAMP_KEY_BYTES_MAX = 8_192;
+const WRITE_TIMEOUT_MS = 10_000;
+/** Reads wait while there is no leader. Of a browser's six connections, the status and a write each need one. */
+const OPEN_READS_MAX = 4;
 const ALL_KEYS: KeyRange = { from: '', to: null };
 
 type Fields<Name extends string> = Readonly<Partial<Record<Name, string>>>;
@@ -35,17 +39,9 @@ interface WatchMessage {
     readonly header?: Fields<'revision'>;
     readonly created?: true;
     readonly canceled?: true;
+    readonly fragment?: true;
     readonly events?: readonly { kv: KeyValue }[];
   };
-}
-
-export interface WatchUpdate {
-  /** A deletion has version 0. */
-  readonly events: readonly Pair[];
-  /** The revision to which the watch skips because of a compaction, or 0. */
-  readonly compacted: number;
-  /** The revision that the watch has reached, or 0 if this update does not tell. */
-  readonly reached: number;
 }
 
 /** A revision, and some keys that it has changed. Its user is told only to those who may read such a key. */
@@ -87,6 +83,8 @@ export class Etcd implements KeyStore {
   #readableRanges: readonly KeyRange[] = [ALL_KEYS];
   /** Infinity until permissions are loaded. They expire, because no error reveals a newly granted permission. */
   #permissionsExpireAt = Infinity;
+  #openReads = 0;
+  readonly #waitingReads: (() => void)[] = [];
 
   constructor(api: ProxyApi) {
     this.#api = api;
@@ -168,8 +166,16 @@ export class Etcd implements KeyStore {
     signal: AbortSignal,
   ): Promise<void> {
     const request = { key: btoa(key), filters: ['NOPUT'] };
-    for await (const { events } of this.#watch(request, revision, signal))
-      if (events.length > 0) onDeleted(events.map(({ modRevision }) => modRevision));
+    const { revision: newest } = await this.#range({ ...singleKey(key), limit: COUNT_ONLY });
+    if (revision > newest) return;
+
+    await watchBriefly(
+      (stop) => this.#watch(request, revision, stop),
+      { newest, silenceMs: SILENCE_MS.withProgress, signal },
+      ({ events }) => {
+        if (events.length > 0) onDeleted(events.map(({ modRevision }) => modRevision));
+      },
+    );
   }
 
   watchPrefix(prefix: Bytes, revision: number, signal: AbortSignal): AsyncGenerator<WatchUpdate> {
@@ -189,19 +195,9 @@ export class Etcd implements KeyStore {
     ];
     const response = await this.#api.open('v3/watch', { body, signal });
     let compacted = 0;
-    for await (const line of splitStream(response, '\n')) {
-      const {
-        events = [],
-        compact_revision = 0,
-        header,
-        created,
-        canceled,
-      } = (JSON.parse(line) as WatchMessage).result ?? {};
-      compacted = Number(compact_revision);
-      const pairs = events.map(({ kv }) => toPair({ version: '0', ...kv }));
-      const progress = created || canceled ? 0 : Number(header?.revision ?? 0);
-      yield { events: pairs, compacted, reached: pairs.at(-1)?.modRevision ?? progress };
-      if (canceled === true) break;
+    for await (const update of readUpdates(response)) {
+      compacted = update.compacted;
+      yield update;
     }
     // etcd cancels a watch that starts at a compacted revision. Retry from the oldest revision that it still has.
     if (compacted > revision) yield* this.#watch(request, compacted, signal);
@@ -264,7 +260,11 @@ export class Etcd implements KeyStore {
   ): Promise<boolean> {
     const compare = { ...rangeFields(range), target: 'MOD', result, mod_revision: revision };
     const body = { compare: [compare], success: [change] };
-    const answer = await this.#api.json<{ succeeded?: true }>('v3/kv/txn', { body, changes: true });
+    const answer = await this.#api.json<{ succeeded?: true }>('v3/kv/txn', {
+      body,
+      changes: true,
+      timeoutMs: WRITE_TIMEOUT_MS,
+    });
     return answer.succeeded === true;
   }
 
@@ -313,8 +313,42 @@ export class Etcd implements KeyStore {
     });
   }
 
-  #call<Response>(path: string, body: object = {}): Promise<Response> {
-    return this.#api.json(`v3/${path}`, { body });
+  async #call<Response>(path: string, body: object = {}): Promise<Response> {
+    if (this.#openReads < OPEN_READS_MAX) this.#openReads += 1;
+    else await new Promise<void>((resolve) => this.#waitingReads.push(resolve));
+
+    try {
+      return await this.#api.json(`v3/${path}`, { body });
+    } finally {
+      const startNext = this.#waitingReads.shift();
+      if (startNext === undefined) this.#openReads -= 1;
+      else startNext();
+    }
+  }
+}
+
+/** Reads a watch until the server cancels it, or reports its progress. */
+async function* readUpdates(response: Response): AsyncGenerator<WatchUpdate> {
+  let events: Pair[] = [];
+  for await (const lines of readLines(response)) {
+    // A long message on a slow line must not count as silence.
+    yield { events: [], compacted: 0, reached: 0 };
+
+    for (const line of lines) {
+      const { result = {} } = JSON.parse(line) as WatchMessage;
+      for (const { kv } of result.events ?? []) events.push(toPair({ version: '0', ...kv }));
+      if (result.fragment) continue;
+
+      const isProgress = events.length === 0 && !result.created && !result.canceled;
+      const reached = isProgress ? result.header?.revision : events.at(-1)?.modRevision;
+      yield {
+        events,
+        compacted: Number(result.compact_revision ?? 0),
+        reached: Number(reached ?? 0),
+      };
+      if (isProgress || result.canceled) return;
+      events = [];
+    }
   }
 }
 

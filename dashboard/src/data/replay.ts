@@ -1,26 +1,26 @@
 /**
- * Finds the newest changes of a prefix, and then follows it. A watch reads only forwards, and transfers the values too.
- * So it starts a few revisions ago, and again from ever earlier revisions until it has enough changes.
+ * Finds the newest changes of a prefix. A watch reads only forwards, and transfers the values too. So it starts a few
+ * revisions ago, and again from ever earlier revisions, until it has enough changes or meets those of the last poll.
  */
 import { addEvents, type RevisionSummary } from './changes.js';
-import type { WatchUpdate } from './etcd.js';
+import { SILENCE_MS, watchBriefly, type WatchUpdate } from './short-watch.js';
 
 export const REVISIONS_MAX = 100;
 const FIRST_WINDOW = 200;
 const WINDOW_GROWTH = 4;
-/**
- * A silence also ends a window, because an old etcd reports no progress, and other servers drop a late report. If that
- * is too early, no change is lost: each window includes the previous one, and the last watch stays open.
- */
-const SILENCE_MS = { withProgress: 10_000, withoutProgress: 750 };
+/** etcd is silent while it searches a window, so a wide window gets more time. */
+const SEARCH_MS_PER_REVISION = 0.05;
 
-/** The watch changes this object in place. */
 export interface Replay {
   readonly from: number;
   /** The revision at which the watch began instead of `from`, because of a compaction, or 0. */
-  compacted: number;
+  readonly compacted: number;
   /** At most `REVISIONS_MAX`, the newest last. */
-  readonly summaries: RevisionSummary[];
+  readonly summaries: readonly RevisionSummary[];
+  /** The next poll continues after this revision. */
+  readonly reached: number;
+  /** The revision of the store at this poll. */
+  readonly newest: number;
 }
 
 interface ReplayOptions {
@@ -29,45 +29,55 @@ interface ReplayOptions {
   readonly newest: number;
   /** Whether the server is known to report the end of the past changes. */
   readonly reportsProgress: boolean;
-  /** Gets each window when its past changes have arrived. */
+  /** Gets each window of the first search, which can take long. */
   readonly onWindow: (replay: Replay) => void;
   readonly signal: AbortSignal;
 }
 
+export const NOTHING_READ: Replay = { from: 1, compacted: 0, summaries: [], reached: 0, newest: 0 };
+
 export const needsWiderWindow = ({ from, compacted, summaries }: Replay): boolean =>
   summaries.length < REVISIONS_MAX && compacted === 0 && from > 1;
 
-/** Resolves when the server ends a watch. Rejects when a watch fails, or `signal` aborts it. */
-export async function followChanges(options: ReplayOptions): Promise<void> {
-  let size = FIRST_WINDOW;
-  while ((await followWindow(size, options)) === 'too-narrow') size *= WINDOW_GROWTH;
+/** Returns `known` with the changes since then. Rejects when a watch fails, or `signal` aborts it. */
+export async function pollChanges(known: Replay, options: ReplayOptions): Promise<Replay> {
+  // The cluster was replaced, for example from a backup.
+  if (options.newest < known.newest) return pollChanges(NOTHING_READ, options);
+  if (options.newest <= known.reached) return known;
+
+  const next = known.reached + 1;
+  for (let size = FIRST_WINDOW; ; size *= WINDOW_GROWTH) {
+    const found = await readWindow(Math.max(next, options.newest - size), known, options);
+    if (found.from === next && found.compacted === 0) {
+      const summaries = [...known.summaries, ...found.summaries].slice(-REVISIONS_MAX);
+      return { ...found, from: known.from, compacted: known.compacted, summaries };
+    }
+    if (!needsWiderWindow(found)) return found;
+    if (known === NOTHING_READ) options.onWindow(found);
+  }
 }
 
-async function followWindow(
-  size: number,
-  { watch, newest, reportsProgress, onWindow, signal }: ReplayOptions,
-): Promise<'too-narrow' | 'ended'> {
-  const replay: Replay = { from: Math.max(1, newest - size), compacted: 0, summaries: [] };
-  const widen = new AbortController();
-  const report = (): void => {
-    onWindow(replay);
-    if (needsWiderWindow(replay)) widen.abort();
+async function readWindow(
+  from: number,
+  known: Replay,
+  { watch, newest, reportsProgress, signal }: ReplayOptions,
+): Promise<Replay> {
+  const { withProgress, withoutProgress } = SILENCE_MS;
+  const searchMs = withoutProgress + (newest - from) * SEARCH_MS_PER_REVISION;
+  const silenceMs = reportsProgress ? withProgress : Math.min(searchMs, withProgress);
+
+  const summaries: RevisionSummary[] = [];
+  let compacted = 0;
+  let reached = from - 1;
+  const add = (update: WatchUpdate): void => {
+    compacted = Math.max(compacted, update.compacted);
+    reached = Math.max(reached, update.reached, compacted - 1);
+    addEvents(summaries, update.events);
+    summaries.splice(0, summaries.length - REVISIONS_MAX);
   };
-  const silenceMs = reportsProgress ? SILENCE_MS.withProgress : SILENCE_MS.withoutProgress;
-  let silence: ReturnType<typeof setTimeout> | undefined;
-  try {
-    for await (const update of watch(replay.from, AbortSignal.any([signal, widen.signal]))) {
-      replay.compacted = Math.max(replay.compacted, update.compacted);
-      addEvents(replay.summaries, update.events);
-      replay.summaries.splice(0, replay.summaries.length - REVISIONS_MAX);
-      clearTimeout(silence);
-      if (update.reached >= newest) report();
-      else silence = setTimeout(report, silenceMs);
-    }
-  } catch (error) {
-    if (!widen.signal.aborted) throw error;
-  } finally {
-    clearTimeout(silence);
-  }
-  return widen.signal.aborted ? 'too-narrow' : 'ended';
+  const end = await watchBriefly((stop) => watch(from, stop), { newest, silenceMs, signal }, add);
+
+  // One silence may be a delay. So revisions count as empty only when a second poll has found nothing in them.
+  if (end === 'silence' && !reportsProgress) reached = Math.max(reached, known.newest);
+  return { from, compacted, summaries, reached, newest };
 }

@@ -8,10 +8,14 @@ import { t } from '../texts/translations.js';
 const LOGIN_KEY = 'relevo-login';
 const NO_ANSWER_TEXT = 'the proxy does not answer; try again when it is back';
 const OUTCOME_UNKNOWN_TEXT =
-  'the connection to the proxy was lost, so it is unknown whether this was done; check when the proxy is back';
+  'the proxy has not answered, so it is unknown whether this was done; check before you try again';
 /** The error texts for a missing or expired login. No status code identifies these errors. */
 const LOGIN_ERROR_PATTERN =
   /user name is empty|invalid auth token|revision (of auth store|in header) is old|needs the login/;
+/** The proxy itself gives up after 30 seconds. */
+const TIMEOUT_MS = 35_000;
+/** A large request gets the additional time that it needs on a line of 100 kbit/s. */
+const UPLOAD_MS_PER_BYTE = 0.08;
 
 interface Login {
   readonly name: string;
@@ -48,7 +52,9 @@ export interface Request {
   readonly body?: object;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal;
-  /** Marks a write. If its connection is lost, its outcome is unknown. */
+  /** How long to wait for the response to begin. */
+  readonly timeoutMs?: number;
+  /** Marks a write. Without an answer, its outcome is unknown. */
   readonly changes?: true;
 }
 
@@ -109,7 +115,7 @@ export class ProxyApi {
   }
 
   async #send(path: string, request: Request, login: Login | null): Promise<Response> {
-    const { body, signal = null } = request;
+    const { body, signal = null, timeoutMs = TIMEOUT_MS } = request;
     const headers = {
       ...request.headers,
       ...(body && { 'content-type': 'application/json' }),
@@ -122,7 +128,9 @@ export class ProxyApi {
     const lines = [body].flat().map((message) => JSON.stringify(message));
     const post = body && { method: 'POST', body: lines.join('\n') };
     const init = { headers, signal, cache: 'no-store', ...post } as const;
-    const response = await fetch(`api/${path}`, init).catch(explainFailure(request));
+    const response = await fetchInTime(`api/${path}`, init, timeoutMs).catch(
+      explainFailure(request),
+    );
     if (response.ok) return response;
 
     // The API never answers in HTML, so this is the error page of a reverse proxy.
@@ -135,6 +143,20 @@ export class ProxyApi {
   }
 }
 
+/** Aborts a request whose response does not begin in time. A request that the browser has queued is then never sent. */
+function fetchInTime(
+  url: string,
+  init: RequestInit & { body?: string },
+  timeoutMs: number,
+): Promise<Response> {
+  const timeout = new AbortController();
+  const uploadMs = (init.body?.length ?? 0) * UPLOAD_MS_PER_BYTE;
+  const timer = setTimeout(() => timeout.abort(), timeoutMs + uploadMs);
+
+  const signal = init.signal ? AbortSignal.any([init.signal, timeout.signal]) : timeout.signal;
+  return fetch(url, { ...init, signal }).finally(() => clearTimeout(timer));
+}
+
 /** Returns a handler that replaces the browser's "failed to fetch" by an error that says what to do. */
 const explainFailure =
   ({ changes }: Request) =>
@@ -142,16 +164,16 @@ const explainFailure =
     throw new Error(t(changes ? OUTCOME_UNKNOWN_TEXT : NO_ANSWER_TEXT), { cause });
   };
 
-/** Yields the parts of a streamed response, without the separator. */
-export async function* splitStream(response: Response, separator: string): AsyncGenerator<string> {
+/** For each chunk of a streamed response, yields the lines that it completes. */
+export async function* readLines(response: Response): AsyncGenerator<readonly string[]> {
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   if (reader === undefined) return;
   try {
     let rest = '';
     for (let read = await reader.read(); !read.done; read = await reader.read()) {
-      const parts = (rest + read.value).split(separator);
-      rest = parts.pop() ?? '';
-      yield* parts;
+      const lines = (rest + read.value).split('\n');
+      rest = lines.pop() ?? '';
+      yield lines;
     }
   } finally {
     await reader.cancel().catch(() => undefined);

@@ -248,10 +248,10 @@ export const DATA_TEXTS = {
     'el proxy no responde; inténtelo de nuevo cuando vuelva',
     'le proxy ne répond pas ; réessayez à son retour',
   ],
-  'the connection to the proxy was lost, so it is unknown whether this was done; check when the proxy is back':
+  'the proxy has not answered, so it is unknown whether this was done; check before you try again':
     [
-      'se perdió la conexión con el proxy, y no se sabe si se hizo; compruébelo cuando vuelva',
-      'la connexion au proxy est perdue, et on ne sait pas si cela a été fait ; vérifiez à son retour',
+      'el proxy no ha respondido, así que no se sabe si se hizo; compruébelo antes de volver a intentarlo',
+      'le proxy n’a pas répondu, on ne sait donc pas si cela a été fait ; vérifiez avant de réessayer',
     ],
   'read-only: the setting CONTROL of the proxy is off': [
     'solo lectura: el ajuste CONTROL del proxy está desactivado',

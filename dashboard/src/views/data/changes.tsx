@@ -1,9 +1,15 @@
-/** The tab with the recent changes of a prefix. A watch replays them, and then adds the new ones. */
+/** The tab with the recent changes of a prefix. It polls for new ones. */
 import { useEffect, useState } from 'preact/hooks';
 import { formatShortKey, parseKey, type Bytes } from '../../data/bytes.js';
 import { ACTIONS, undoCommand, type RevisionSummary } from '../../data/changes.js';
 import { isDenied, type Etcd, type Stamp } from '../../data/etcd.js';
-import { followChanges, needsWiderWindow, REVISIONS_MAX, type Replay } from '../../data/replay.js';
+import {
+  needsWiderWindow,
+  NOTHING_READ,
+  pollChanges,
+  REVISIONS_MAX,
+  type Replay,
+} from '../../data/replay.js';
 import { showKey } from '../../state/data.js';
 import { t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
@@ -12,7 +18,7 @@ import { LoginGate } from './login.js';
 import { readStamps, TimeAndUser } from './stamps.js';
 
 const TYPING_MS = 250;
-const DRAW_MS = 250;
+const POLL_MS = 1_000;
 const RETRY_MS = 3_000;
 
 export function Changes({ etcd }: { etcd: Etcd }) {
@@ -35,7 +41,7 @@ export function Changes({ etcd }: { etcd: Etcd }) {
 
 function ChangeList({ etcd, prefix }: { etcd: Etcd; prefix: Bytes }) {
   const { replay, error } = useReplay(etcd, prefix);
-  // Polling draws a busy prefix only a few times a second. It asks for the time and user of each row once.
+  // This asks for the time and user of each row once.
   const { value: rows = [] } = usePolled<readonly (RevisionSummary & Stamp)[]>(
     async (known = []) => {
       const newest = [...(replay?.summaries ?? [])].reverse();
@@ -49,7 +55,7 @@ function ChangeList({ etcd, prefix }: { etcd: Etcd; prefix: Bytes }) {
       }));
     },
     [replay],
-    DRAW_MS,
+    NO_REFRESH,
   );
   const compacted = replay?.compacted ?? 0;
   return (
@@ -90,31 +96,37 @@ function describeReach(replay: Replay | null): string {
   return compacted === 0 ? found : `${found} ${t('Older changes are compacted.')}`;
 }
 
-/** Follows the prefix. If the watch ends, it starts again. */
+/** Polls the changes of the prefix while the tab is visible. */
 function useReplay(etcd: Etcd, prefix: Bytes) {
   const [replay, setReplay] = useState<Replay | null>(null);
   const [error, setError] = useState<Error | null>(null);
   useEffect(() => {
     const stop = new AbortController();
-    const follow = async (): Promise<void> => {
+    let known = NOTHING_READ;
+    let isRelevo: boolean | undefined;
+    const poll = async (): Promise<void> => {
+      if (document.hidden) return;
       const { revision: newest } = await etcd.count(prefix);
-      const isRelevo = (await readStamps([{ revision: newest, keys: [] }])).length > 0;
-      setError(null);
-      await followChanges({
+      isRelevo ??= (await readStamps([{ revision: newest, keys: [] }])).length > 0;
+      known = await pollChanges(known, {
         watch: (from, signal) => etcd.watchPrefix(prefix, from, signal),
         newest,
         reportsProgress: isRelevo,
         onWindow: setReplay,
         signal: stop.signal,
       });
+      setReplay(known);
+      setError(null);
     };
     const start = (): void => {
       if (stop.signal.aborted) return;
-      void follow()
-        .catch((failure: unknown) => {
+      poll().then(
+        () => setTimeout(start, POLL_MS),
+        (failure: unknown) => {
           if (!stop.signal.aborted) setError(failure as Error);
-        })
-        .then(() => setTimeout(start, RETRY_MS));
+          setTimeout(start, RETRY_MS);
+        },
+      );
     };
     setTimeout(start, TYPING_MS);
     return () => stop.abort();

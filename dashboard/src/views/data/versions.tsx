@@ -206,7 +206,7 @@ function useDeletions(
     const controller = new AbortController();
     const add = (more: readonly number[]): void =>
       setDeletions((previous) => [...new Set([...previous, ...more])]);
-    // Errors are ignored: the proxy ends an idle watch, and the polling of the key shows any other failure.
+    // Errors are ignored: the polling of the key shows them.
     store.followDeletions(key, from, add, controller.signal).catch(() => undefined);
     return () => controller.abort();
   }, [from, pair?.createRevision]);

@@ -124,7 +124,7 @@ export function testLostProxy(): void {
     const isLost = async (): Promise<void> => {
       await page.getByText('The proxy does not answer.').waitFor();
       await page.getByText(/The cluster has sent no update for [1-9][\d.]* s/).waitFor();
-      await page.getByRole('heading', { name: 'out of date' }).waitFor();
+      await page.getByRole('heading', { name: 'disconnected' }).waitFor();
       await watched.sees(leader, 'silent');
       expect(await page.locator('.states tr.leader, .ring .node.leader').count()).toBe(0);
       for (const text of ['no violation seen', '3 of 3 healthy', '● live']) {

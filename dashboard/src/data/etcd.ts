@@ -20,7 +20,7 @@ const PERMISSION_DENIED = 7;
 const PERMISSIONS_TTL_MS = 10_000;
 /** Longer keys would make the request for the stamps too large. Their revisions are shown without a user. */
 const STAMP_KEY_BYTES_MAX = 8_192;
-const WRITE_TIMEOUT_MS = 10_000;
+const CALL_TIMEOUT_MS = 10_000;
 /** Reads wait while there is no leader. Of a browser's six connections, the status and a write each need one. */
 const OPEN_READS_MAX = 4;
 const ALL_KEYS: KeyRange = { from: '', to: null };
@@ -263,7 +263,7 @@ export class Etcd implements KeyStore {
     const answer = await this.#api.json<{ succeeded?: true }>('v3/kv/txn', {
       body,
       changes: true,
-      timeoutMs: WRITE_TIMEOUT_MS,
+      timeoutMs: CALL_TIMEOUT_MS,
     });
     return answer.succeeded === true;
   }
@@ -318,7 +318,7 @@ export class Etcd implements KeyStore {
     else await new Promise<void>((resolve) => this.#waitingReads.push(resolve));
 
     try {
-      return await this.#api.json(`v3/${path}`, { body });
+      return await this.#api.json(`v3/${path}`, { body, timeoutMs: CALL_TIMEOUT_MS });
     } finally {
       const startNext = this.#waitingReads.shift();
       if (startNext === undefined) this.#openReads -= 1;

@@ -209,7 +209,7 @@ export const CLUSTER_TEXTS = {
     'El clúster no envía novedades desde hace {time}. Su estado es desconocido.',
     'Le cluster n’a rien envoyé depuis {time}. Son état est inconnu.',
   ],
-  'out of date': ['desactualizado', 'pas à jour'],
+  disconnected: ['sin conexión', 'déconnecté'],
   'checks: {count}': ['comprobaciones: {count}', 'vérifications : {count}'],
   'no node answers': ['ningún nodo responde', 'aucun nœud ne répond'],
   'no violation seen': ['ninguna violación vista', 'aucune violation vue'],

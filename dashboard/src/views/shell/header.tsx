@@ -43,7 +43,7 @@ export function Header() {
   const open = source.value;
   const tooltip =
     open instanceof LiveSource ? [open.about.cluster, open.about.proxy].join(' ') : undefined;
-  const presentKind = isDisconnected.value ? 'out of date' : sourceKind.value;
+  const presentKind = isDisconnected.value ? 'disconnected' : sourceKind.value;
   const kind = isReplay.value ? 'replay' : presentKind;
   return (
     <header>

@@ -92,6 +92,7 @@ export async function warnsOfAnotherLifetime(watched: WatchedPage, other: Other)
   await shows(warning, /expires in: \d{2,3} min/);
   await other.call('lease/revoke', { ID: second.ID });
   await shows(warning, 'will never expire');
+  await page.getByText('This key has expired or was deleted').waitFor();
   await watched.press('save my value anyway');
   await shows(page.locator('.history .lifetime'), 'will never expire');
   expect(await other.get('brief')).toEqual({ value: 'mine', lease: '0' });

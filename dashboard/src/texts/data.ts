@@ -25,9 +25,9 @@ export const DATA_TEXTS = {
     'Non enregistré : la clé a changé entre-temps.',
   ],
   'New key': ['Nueva clave', 'Nouvelle clé'],
-  'Somebody has deleted this key since you began.': [
-    'Alguien ha borrado esta clave desde que empezó.',
-    'Quelqu’un a supprimé cette clé entre-temps.',
+  'This key has expired or was deleted since you began.': [
+    'Mientras tanto, esta clave ha caducado o se ha borrado.',
+    'Cette clé a expiré ou a été supprimée entre-temps.',
   ],
   'Somebody has changed this key since you began.': [
     'Alguien ha cambiado esta clave desde que empezó.',

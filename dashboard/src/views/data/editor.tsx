@@ -130,7 +130,7 @@ export function Editor({ etcd, name, original, current = null, onClose }: Props)
       {hasConflict && (
         <p class="notice warning" role="alert">
           {current === null
-            ? t('Somebody has deleted this key since you began.')
+            ? t('This key has expired or was deleted since you began.')
             : t('Somebody has changed this key since you began.')}
           <button type="button" class="text" disabled={!canSave} onClick={() => void save(current)}>
             {t('save my value anyway')}

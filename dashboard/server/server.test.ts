@@ -92,6 +92,11 @@ test.each(['keys', 'files/1', 'action', 'traffic/1'])(
   },
 );
 
+test('nginx must not buffer the data API', async () => {
+  const { headers } = await get('v3/watch', 'root');
+  expect(headers.get('x-accel-buffering')).toBe('no');
+});
+
 test('an outage admits only the viewers who were admitted last, and only for a minute', async () => {
   expect(await statusOf('state', 'former')).toBe(200);
   rootTokens = ['root'];

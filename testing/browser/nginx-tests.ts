@@ -129,6 +129,11 @@ async function editsAKey(watched: WatchedPage, token: string): Promise<void> {
   await watched.press('save');
   await shows(valueOf(watched), 'edited');
 
+  // Without TLS at the front, the browser has no clipboard.
+  await page.evaluate('delete Navigator.prototype.clipboard');
+  await watched.press('copy');
+  await page.getByText('the browser does not allow copying').waitFor();
+
   await watched.press('Changes');
   await shows(page.locator('.record'), KEY);
 }

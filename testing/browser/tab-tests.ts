@@ -1,11 +1,11 @@
 /** Many tabs of one browser, which share its six connections to the proxy. */
 import { openData, otherClient, shows, valueOf } from './data-page.js';
-import { sharedSite } from './site.js';
+import { fullSizeTest, sharedSite } from './site.js';
 
 const TABS = 10;
 
 export function testTabs(): void {
-  test('ten tabs follow a quiet prefix, and a save reaches them all', async () => {
+  fullSizeTest('ten tabs follow a quiet prefix, and a save reaches them all', async () => {
     const site = await sharedSite();
     await otherClient(site).put('tabs', 'old');
     const watched = await openData(site);

@@ -97,6 +97,8 @@ async function editsAndFollows(watched: WatchedPage, other: Other): Promise<void
   await write('mine');
   await page.getByText('Not saved: the key was changed').waitFor();
   expect((await other.get('colour'))?.value).toBe('blue');
+  await shows(page.locator('.editor ins'), 'blue');
+  expect(await page.locator('.editor del').allInnerTexts()).toEqual(['green']);
   await watched.press('save my value anyway');
   await shows(valueOf(watched), 'mine');
   expect(await other.get('colour')).toEqual({ value: 'mine', lease });

@@ -32,7 +32,10 @@ export async function restoresAValue(watched: WatchedPage, other: Other): Promis
   for (const value of [longValue, 'second']) await other.put('team/motto', value);
   await watched.press('motto');
   const versions = page.locator('.history li');
-  const restore = versions.filter({ hasText: HOSTILE_AS_TEXT }).getByText('restore');
+  const restore = versions
+    .filter({ hasText: 'created' })
+    .filter({ hasText: HOSTILE_AS_TEXT })
+    .getByText('restore');
 
   // The other write comes while the request of the page is on its way.
   await page.route(

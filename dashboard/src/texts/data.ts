@@ -103,6 +103,22 @@ export const DATA_TEXTS = {
     'Les changements plus anciens sont compactés.',
   ],
   History: ['Historial', 'Historique'],
+  'The same value was written again.': [
+    'Se volvió a escribir el mismo valor.',
+    'La même valeur a été réécrite.',
+  ],
+  'Only the white space of the JSON has changed.': [
+    'Solo ha cambiado el espaciado del JSON.',
+    'Seule la mise en forme du JSON a changé.',
+  ],
+  'Too much to compare here: {before} before, {after} after.': [
+    'Demasiado extenso para compararlo aquí: {before} antes, {after} después.',
+    'Trop volumineux pour être comparé ici : {before} avant, {after} après.',
+  ],
+  'More changed lines: {count}.': [
+    'Otras líneas modificadas: {count}.',
+    'Autres lignes modifiées : {count}.',
+  ],
   current: ['actual', 'actuelle'],
   restore: ['restaurar', 'restaurer'],
   'restored the value of revision {revision}': [

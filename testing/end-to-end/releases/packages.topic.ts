@@ -117,6 +117,7 @@ describe('the package', () => {
         'bcryptjs',
         'preact',
         'uplot',
+        'diff',
         'grpc-health-check',
         'etcd',
       ]),

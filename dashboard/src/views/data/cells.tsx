@@ -19,15 +19,13 @@ interface ShortValueProps {
   readonly store: KeyStore;
   /** Its value is read unless the pair has it already. */
   readonly pair: Pair;
-  /** The revision to read. The default is the newest. */
-  readonly revision?: number;
   /** The text for an empty value. */
   readonly ifEmpty?: string;
 }
 
-export function ShortValue({ store, pair, revision, ifEmpty = t('empty') }: ShortValueProps) {
+export function ShortValue({ store, pair, ifEmpty = t('empty') }: ShortValueProps) {
   const read = async (): Promise<string | null> => {
-    const value = pair.value || (await readValue(store, pair.key, revision));
+    const value = pair.value || (await readValue(store, pair.key));
     return value === null ? null : formatShortValue(value);
   };
   const { value: text, error } = usePolled(read, [pair.key, pair.modRevision], NO_REFRESH);

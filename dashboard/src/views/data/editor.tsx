@@ -2,6 +2,7 @@
  * The data browser's form that creates or changes a key. The write is a compare-and-swap, so it never overwrites a
  * change that the user has not seen.
  */
+import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import {
   formatKey,
@@ -40,10 +41,12 @@ interface Props {
   readonly original: Pair | null;
   /** The key as it is now, or null if it does not exist. */
   readonly current?: Pair | null;
+  /** What others have written since the editing began. It is shown in a conflict. */
+  readonly otherWrites?: ComponentChildren;
   readonly onClose: () => void;
 }
 
-export function Editor({ etcd, name, original, current = null, onClose }: Props) {
+export function Editor({ etcd, name, original, current = null, otherWrites, onClose }: Props) {
   const editId = original?.key ?? NEW_KEY;
   const resumed = unsavedEdits.peek().get(editId);
   const [typedKey, setTypedKey] = useState(() => resumed?.typedKey ?? formatKey(name));
@@ -138,6 +141,7 @@ export function Editor({ etcd, name, original, current = null, onClose }: Props)
         </p>
       )}
       <LifetimeWarning etcd={etcd} earlier={[original]} current={current} />
+      {hasConflict && otherWrites}
       <ErrorNotice error={error} />
       <p class="buttons">
         <button type="submit" class="accent" disabled={!canSave || hasConflict}>

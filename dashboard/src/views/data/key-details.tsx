@@ -26,7 +26,7 @@ import { LeaseTime } from './lists.js';
 import { isLock, LockQueue } from './locks.js';
 import { ErrorNotice } from './login.js';
 import { Value } from './value.js';
-import { Versions, type KeyState } from './versions.js';
+import { Versions, VersionsAfter, type KeyState } from './versions.js';
 
 interface Props {
   readonly store: KeyStore;
@@ -48,8 +48,23 @@ export function KeyDetails({ store, name }: Props) {
   const close = (): void => setForm(null);
   if (etcd !== null && form?.kind === 'edit') {
     const newest = current === undefined ? form.original : pair;
+    const otherWrites = current && (
+      <VersionsAfter
+        store={store}
+        name={name}
+        current={current}
+        revision={form.original.modRevision}
+      />
+    );
     return (
-      <Editor etcd={etcd} name={name} original={form.original} current={newest} onClose={close} />
+      <Editor
+        etcd={etcd}
+        name={name}
+        original={form.original}
+        current={newest}
+        otherWrites={otherWrites}
+        onClose={close}
+      />
     );
   }
   const past = chosen?.modRevision === pair?.modRevision ? null : chosen;

@@ -1,14 +1,14 @@
-/** The history of the selected key: the time, the user and the value of each version, and a way back to it. */
+/** The history of the selected key: who changed what and when, and a way back to each version. */
 import { useEffect, useState } from 'preact/hooks';
 import type { Bytes } from '../../data/bytes.js';
 import type { Etcd, Stamp } from '../../data/etcd.js';
-import { readHistory, type Version } from '../../data/history.js';
+import { readHistory, type History, type Version } from '../../data/history.js';
 import { NO_LEASE, readValue, type KeyStore, type Pair } from '../../data/key-store.js';
 import { live, writeCount, writer } from '../../state/data.js';
 import { showToast } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
-import { ShortValue } from './cells.js';
+import { ValueChange, type ValueReader } from './difference.js';
 import { LifetimeWarning } from './lifetime.js';
 import { ErrorNotice } from './login.js';
 import { readStamps, TimeAndUser } from './stamps.js';
@@ -35,6 +35,12 @@ interface Props {
   readonly onChoose: (version: Version | null) => void;
 }
 
+interface Row {
+  readonly version: Version;
+  readonly stamp: Stamp | undefined;
+  readonly read: ValueReader;
+}
+
 export function Versions({ store, name, current, chosen, onChoose }: Props) {
   const [versionsMax, setVersionsMax] = useState(VERSIONS_PER_PAGE);
   // A missing key has no history without its deletion.
@@ -45,20 +51,8 @@ export function Versions({ store, name, current, chosen, onChoose }: Props) {
     searchesDeletions ? FIRST_REVISION : current.deletedAfter,
     current,
   );
-  const { value: history, error } = usePolled(
-    async () => {
-      const { revision, pair: newest } = current;
-      const { versions, end } = await readHistory(store, name, {
-        revision,
-        versionsMax,
-        deletions,
-      });
-      const changes = versions.map(({ modRevision }) => ({ revision: modRevision, keys: [name] }));
-      return { versions, end, newest, stamps: await readStamps(changes) };
-    },
-    [current, versionsMax, deletions],
-    NO_REFRESH,
-  );
+  const { value: history, error } = useHistory(store, name, { current, versionsMax, deletions });
+  const rows = history?.rows.slice(0, history.shownMax) ?? [];
   const readOnlyReason = live.value?.dataReadOnlyReason ?? null;
   const selectedRevision = chosen?.modRevision ?? current.pair?.modRevision;
   return (
@@ -69,23 +63,25 @@ export function Versions({ store, name, current, chosen, onChoose }: Props) {
       {writer.value && history && (
         <LifetimeWarning
           etcd={writer.value}
-          earlier={history.versions.map(({ pair }) => pair)}
+          earlier={rows.map(({ version }) => version.pair)}
           current={history.newest}
         />
       )}
       <ol>
-        {history?.versions.map((version, index) => (
-          <VersionRow
-            key={version.modRevision}
-            store={store}
-            name={name}
-            version={version}
-            stamp={history.stamps[index]}
-            newest={history.newest}
-            isSelected={version.modRevision === selectedRevision}
-            onChoose={onChoose}
-          />
-        ))}
+        {history &&
+          rows.map(({ version, stamp, read }, index) => (
+            <VersionRow
+              key={version.modRevision}
+              name={name}
+              version={version}
+              stamp={stamp}
+              read={read}
+              readBefore={history.rows[index + 1]?.read}
+              newest={history.newest}
+              isSelected={version.modRevision === selectedRevision}
+              onChoose={onChoose}
+            />
+          ))}
       </ol>
       {history?.end === 'more' && (
         <button
@@ -109,15 +105,101 @@ export function Versions({ store, name, current, chosen, onChoose }: Props) {
   );
 }
 
-interface RowProps extends Pick<Props, 'store' | 'name' | 'onChoose'> {
-  readonly version: Version;
-  readonly stamp: Stamp | undefined;
+/** Who has written what after `revision`. The editor shows this in a conflict. */
+export function VersionsAfter({
+  store,
+  name,
+  current,
+  revision,
+}: Pick<Props, 'store' | 'name' | 'current'> & { revision: number }) {
+  const wasDeleted = current.pair === null || current.pair.createRevision > revision;
+  const deletions = useDeletions(store, name, wasDeleted ? revision : null, current);
+  const query = { current, versionsMax: VERSIONS_PER_PAGE, deletions };
+  const { value: history, error } = useHistory(store, name, query);
+  const newer = history?.rows.filter(({ version }) => version.modRevision > revision) ?? [];
+  return (
+    <section class="history" aria-label={t('History')} tabIndex={0}>
+      <ErrorNotice error={error} />
+      <ol>
+        {newer.slice(0, VERSIONS_PER_PAGE).map(({ version, stamp, read }, index) => (
+          <li key={version.modRevision}>
+            <div class="when">
+              <TimeAndUser stamp={stamp} />
+              <small>{describeChange(version)}</small>
+            </div>
+            {version.pair && (
+              <ValueChange readBefore={history?.rows[index + 1]?.read} readAfter={read} />
+            )}
+          </li>
+        ))}
+      </ol>
+      {newer.length > VERSIONS_PER_PAGE && (
+        <p class="note">{t('For older changes, use relevo history.')}</p>
+      )}
+    </section>
+  );
+}
+
+interface LoadedHistory extends Pick<History, 'end'> {
+  /** Newest first. There may be one more than `shownMax`, because each row is compared with the next. */
+  readonly rows: readonly Row[];
+  readonly shownMax: number;
+  readonly newest: Pair | null;
+}
+
+function useHistory(
+  store: KeyStore,
+  key: Bytes,
+  {
+    current,
+    versionsMax,
+    deletions,
+  }: { current: KeyState; versionsMax: number; deletions: readonly number[] },
+) {
+  const load = async (known: LoadedHistory | undefined): Promise<LoadedHistory> => {
+    const { revision, pair: newest } = current;
+    const query = { revision, versionsMax: versionsMax + 1, deletions };
+    const { versions, end } = await readHistory(store, key, query);
+    const changes = versions.map(({ modRevision }) => ({ revision: modRevision, keys: [key] }));
+    const stamps = await readStamps(changes);
+
+    const rows = versions.map((version, index) => {
+      const same = known?.rows.find((row) => row.version.modRevision === version.modRevision);
+      const read = same?.read ?? createReader(store, key, version, newest);
+      return { version, stamp: stamps[index], read };
+    });
+    return { rows, shownMax: versionsMax, newest, end: rows.length > versionsMax ? 'more' : end };
+  };
+  return usePolled(load, [current, versionsMax, deletions], NO_REFRESH);
+}
+
+/** Two rows need each value, so the reader requests it only once, unless that request fails. */
+function createReader(
+  store: KeyStore,
+  key: Bytes,
+  version: Version,
+  newest: Pair | null,
+): ValueReader {
+  if (version.modRevision === newest?.modRevision) return () => Promise.resolve(newest.value);
+  let request: Promise<Bytes | null> | undefined;
+  return () => {
+    request ??= readValue(store, key, version.seenAt).catch((error: unknown) => {
+      request = undefined;
+      throw error;
+    });
+    return request;
+  };
+}
+
+interface RowProps extends Row, Pick<Props, 'name' | 'onChoose'> {
+  readonly readBefore: ValueReader | undefined;
   /** The key with its value as the top of the list shows it, or null if it is deleted. */
   readonly newest: Pair | null;
   readonly isSelected: boolean;
 }
 
-function VersionRow({ store, name, version, stamp, newest, isSelected, onChoose }: RowProps) {
+function VersionRow(props: RowProps) {
+  const { name, version, stamp, read, readBefore, newest, isSelected, onChoose } = props;
   const [error, setError] = useState<unknown>(null);
   const [isSaving, setIsSaving] = useState(false);
   const isNewest = version.modRevision === newest?.modRevision;
@@ -142,20 +224,17 @@ function VersionRow({ store, name, version, stamp, newest, isSelected, onChoose 
   const etcd = writer.value;
   return (
     <li aria-current={isSelected}>
-      <div class="version">
-        <div class="when">
-          <TimeAndUser stamp={stamp} />
-          <button
-            type="button"
-            class="text"
-            disabled={pair === null}
-            onClick={() => onChoose(isNewest ? null : version)}
-          >
-            {t('revision {revision}', { revision: String(version.modRevision) })}{' '}
-            <small>{describeChange(version)}</small>
-          </button>
-        </div>
-        {pair && <ShortValue store={store} pair={pair} revision={version.seenAt} />}
+      <div class="when">
+        <TimeAndUser stamp={stamp} />
+        <button
+          type="button"
+          class="text"
+          disabled={pair === null}
+          onClick={() => onChoose(isNewest ? null : version)}
+        >
+          {t('revision {revision}', { revision: String(version.modRevision) })}{' '}
+          <small>{describeChange(version)}</small>
+        </button>
       </div>
       {isNewest && <span class="note">{t('current')}</span>}
       {canRestore && etcd !== null && (
@@ -171,6 +250,7 @@ function VersionRow({ store, name, version, stamp, newest, isSelected, onChoose 
         </button>
       )}
       <ErrorNotice error={error} />
+      {pair && <ValueChange readBefore={readBefore} readAfter={read} />}
     </li>
   );
 }

@@ -1,0 +1,128 @@
+/**
+ * Compares two values of a key, line by line and then word by word. JSON is indented first, so that each field has its
+ * own line. Binary values are compared as hex dumps. Values may be hostile, so the work and the result have limits.
+ */
+import { diffArrays } from 'diff';
+import { dumpLine, escapeInvisible, toText, type Bytes } from './bytes.js';
+import { detectFormats, indentJson, type Format } from './value-format.js';
+
+const VALUE_BYTES_MAX = 128 * 1024;
+/** The time of a comparison grows with the number of edits, so it stops at these. */
+const LINE_EDITS_MAX = 400;
+const WORD_EDITS_MAX = 40;
+const CHANGED_LINES_MAX = 30;
+/** A long part of a line keeps this many characters at each end. */
+const PART_END_LENGTH = 60;
+const DUMP_LINE_BYTES = 8;
+/** Matches a word or another character. It divides long words, so that a change inside base64 shows too. */
+const WORD = /[\p{L}\p{M}\p{N}]{1,32}|./gsu;
+
+export interface Line {
+  readonly kind: 'removed' | 'added' | 'context';
+  /** The texts are shortened and escaped. */
+  readonly parts: readonly { readonly text: string; readonly isChanged: boolean }[];
+  /** Whether unchanged lines are left out before this one. */
+  readonly followsGap: boolean;
+}
+
+export type Difference =
+  | { readonly kind: 'equal' | 'white-space' | 'too-large' }
+  | { readonly kind: 'lines'; readonly lines: readonly Line[]; readonly omittedChanges: number };
+
+interface ComparedLine {
+  readonly kind: Line['kind'];
+  readonly text: string;
+  /** The line that this one replaces, or that replaces it. */
+  readonly counterpart?: string | undefined;
+}
+
+/** Returns the first changed lines with their context, or the reason why there are no lines to show. */
+export function compareValues(before: Bytes, after: Bytes): Difference {
+  if (before === after) return { kind: 'equal' };
+  if (Math.max(before.length, after.length) > VALUE_BYTES_MAX) return { kind: 'too-large' };
+
+  const all = compareLines(before, after);
+  if (all === null) return { kind: 'too-large' };
+  const changed = all.flatMap(({ kind }, index) => (kind === 'context' ? [] : index));
+  if (changed.length === 0) return { kind: 'white-space' };
+
+  const first = changed.slice(0, CHANGED_LINES_MAX);
+  const shown = new Set(first.flatMap((index) => [index, ...findContext(all, index)]));
+  const lines = all.flatMap((line, index) => {
+    if (!shown.has(index)) return [];
+    const followsGap = index > 0 && !shown.has(index - 1);
+    return { kind: line.kind, parts: compareWords(line), followsGap };
+  });
+  return { kind: 'lines', lines, omittedChanges: changed.length - first.length };
+}
+
+/** Returns null if too many lines differ. Each removed line is followed by the line that replaces it. */
+function compareLines(before: Bytes, after: Bytes): readonly ComparedLine[] | null {
+  const formats = [before, after].map((value) => detectFormats(value)[0]);
+  const format = (['hex', 'text'] as const).find((each) => formats.includes(each)) ?? 'json';
+  const blocks = diffArrays(toLines(before, format), toLines(after, format), {
+    maxEditLength: LINE_EDITS_MAX,
+  });
+  if (blocks === undefined) return null;
+
+  return blocks.flatMap(({ added, removed, value }, index): ComparedLine[] => {
+    const next = blocks[index + 1];
+    if (removed) return pairLines(value, next?.added === true ? next.value : []);
+    if (added) return blocks[index - 1]?.removed === true ? [] : pairLines([], value);
+    return value.map((text) => ({ kind: 'context', text }));
+  });
+}
+
+function toLines(value: Bytes, format: Format): string[] {
+  if (format === 'hex') {
+    const length = Math.ceil(value.length / DUMP_LINE_BYTES);
+    return Array.from({ length }, (_, row) => dumpLine(value, row, DUMP_LINE_BYTES));
+  }
+  const text = toText(value) ?? '';
+  // With the commas, a new last field would also change the line before it.
+  return format === 'json' ? indentJson(text).split(/,?\n/) : text.split('\n');
+}
+
+function pairLines(removed: readonly string[], added: readonly string[]): ComparedLine[] {
+  const lines: ComparedLine[] = [];
+  for (let index = 0; index < Math.max(removed.length, added.length); index += 1) {
+    const [before, after] = [removed[index], added[index]];
+    if (before !== undefined) lines.push({ kind: 'removed', text: before, counterpart: after });
+    if (after !== undefined) lines.push({ kind: 'added', text: after, counterpart: before });
+  }
+  return lines;
+}
+
+/** Returns the indexes of a line's unchanged neighbours and parents. In JSON and YAML, the parents name the field. */
+function findContext(lines: readonly ComparedLine[], index: number): number[] {
+  const indentAt = (at: number): number => lines[at]?.text.search(/\S/) ?? -1;
+  const context = [index - 1, index + 1];
+  let childIndent = indentAt(index);
+  for (let at = index - 1; at >= 0 && childIndent > 0; at -= 1) {
+    const indent = indentAt(at);
+    if (indent === -1 || indent >= childIndent) continue;
+    context.push(at);
+    childIndent = indent;
+  }
+  return context.filter((at) => lines[at]?.kind === 'context');
+}
+
+function compareWords({ text, counterpart }: ComparedLine): Line['parts'] {
+  const whole = [{ text: formatPart(text), isChanged: false }];
+  if (counterpart === undefined) return whole;
+
+  const blocks = diffArrays(counterpart.match(WORD) ?? [], text.match(WORD) ?? [], {
+    maxEditLength: WORD_EDITS_MAX,
+  });
+  if (blocks === undefined) return whole;
+  return blocks
+    .filter(({ removed }) => !removed)
+    .map(({ added, value }) => ({ text: formatPart(value.join('')), isChanged: added }));
+}
+
+function formatPart(text: string): string {
+  if (text.length <= 3 * PART_END_LENGTH) return escapeInvisible(text);
+  const ends = `${text.slice(0, PART_END_LENGTH)} … ${text.slice(-PART_END_LENGTH)}`;
+  // The cuts must not leave half of a surrogate pair.
+  return escapeInvisible(ends.replace(/\p{Surrogate}/gu, ''));
+}

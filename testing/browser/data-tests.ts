@@ -205,6 +205,9 @@ export async function keepsToRights(site: Site): Promise<void> {
   await watched.press('delete 2 keys');
   await page.getByText('2 keys deleted').waitFor();
   await watched.press('Changes');
+  await shows(page.locator('.changes .record'), '2 keys deleted');
+  expect(await page.getByLabel('prefix').inputValue()).toBe('app/');
+  await page.getByLabel('prefix').fill('secret/');
   await page.getByText('The roles of the user ada do not allow this').waitFor();
   await shows(page.getByText('Enter a prefix that you may read'), 'app/, docs/');
   await page.getByLabel('prefix').fill('app/');

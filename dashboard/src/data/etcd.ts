@@ -147,6 +147,7 @@ export class Etcd implements KeyStore {
 
   /** Returns the prefixes that the user's roles let the user read, in order. */
   async readablePrefixes(): Promise<Bytes[]> {
+    if (this.#api.login.peek() === null) return [''];
     await this.#loadPermissions();
     const whole = this.#readableRanges.filter(({ from, to }) => to === endOfPrefix(from));
     return [...new Set(whole.map(({ from }) => from))].sort();

@@ -1,6 +1,6 @@
 /** The tab with the recent changes of a prefix. It polls for new ones. */
 import { useEffect, useState } from 'preact/hooks';
-import { formatShortKey, parseKey, type Bytes } from '../../data/bytes.js';
+import { formatKey, formatShortKey, parseKey, type Bytes } from '../../data/bytes.js';
 import { ACTIONS, undoCommand, type RevisionSummary } from '../../data/changes.js';
 import { isDenied, type Etcd, type Stamp } from '../../data/etcd.js';
 import {
@@ -22,7 +22,14 @@ const POLL_MS = 1_000;
 const RETRY_MS = 3_000;
 
 export function Changes({ etcd }: { etcd: Etcd }) {
-  const [input, setInput] = useState('');
+  // Errors are ignored here, because the list meets them too, and shows them.
+  const { value: prefixes } = usePolled(
+    () => etcd.readablePrefixes().catch(() => []),
+    [etcd],
+    NO_REFRESH,
+  );
+  const [typed, setInput] = useState<string | null>(null);
+  const input = typed ?? formatKey(prefixes?.[0] ?? '');
   return (
     <section class="card changes" aria-label={t('Changes')}>
       <div class="toolbar">
@@ -34,7 +41,7 @@ export function Changes({ etcd }: { etcd: Etcd }) {
           onInput={(event) => setInput(event.currentTarget.value)}
         />
       </div>
-      <ChangeList key={input} etcd={etcd} prefix={parseKey(input)} />
+      {prefixes && <ChangeList key={input} etcd={etcd} prefix={parseKey(input)} />}
     </section>
   );
 }
@@ -59,7 +66,7 @@ function ChangeList({ etcd, prefix }: { etcd: Etcd; prefix: Bytes }) {
   );
   const compacted = replay?.compacted ?? 0;
   return (
-    <LoginGate error={error}>
+    <LoginGate error={isDenied(error) && prefix === '' ? null : error}>
       {error === null && <p class="summary">{describeReach(replay)}</p>}
       {isDenied(error) && <ReadablePrefixes etcd={etcd} />}
       <div class="scroll">

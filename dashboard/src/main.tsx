@@ -4,8 +4,8 @@
  */
 import { render } from 'preact';
 import { listenToKeys } from './keyboard.js';
+import { recordAddresses } from './state/address.js';
 import { startClock } from './state/clock.js';
-import { recordLessonHistory } from './state/lesson-sharing.js';
 import { openFromUrl, watchUrl } from './state/startup.js';
 import { watchTraffic } from './state/traffic.js';
 import { guardUnsavedEdits } from './state/unsaved-edits.js';
@@ -24,5 +24,5 @@ watchPresentation();
 acceptFiles();
 guardUnsavedEdits();
 watchUrl();
-recordLessonHistory();
+recordAddresses();
 void openFromUrl();

@@ -4,10 +4,14 @@ import { live, type Site } from './site.js';
 import type { WatchedPage } from './watched-page.js';
 
 /** Keys and values have one character for each byte. */
-export function otherClient({ endpoints: [endpoint = ''] }: Site) {
+export function otherClient(
+  { endpoints: [endpoint = ''] }: Site,
+  headers: Record<string, string> = {},
+) {
   const call = async <Response>(path: string, body: object): Promise<Response> => {
     const response = await fetch(`http://${endpoint}/v3/${path}`, {
       method: 'POST',
+      headers,
       body: JSON.stringify(body),
     });
     expect([path, response.status]).toEqual([path, 200]);

@@ -8,6 +8,7 @@ import {
   keepsTypedTextOverALogin,
   warnsOfAnotherLifetime,
 } from './editor-tests.js';
+import { followsALink } from './history-tests.js';
 import { ownSite, sharedSite, type Site } from './site.js';
 import {
   hidesValuesInLogsAndFiles,
@@ -225,6 +226,7 @@ export async function keepsToRights(site: Site): Promise<void> {
   );
   expect(await page.locator('.history time').count()).toBe(isOverEtcd ? 0 : 3);
   await keepsTypedTextOverALogin(watched, logIn);
+  await watched.press('Changes');
   await Promise.all([page.waitForEvent('load'), watched.press('log out ada')]);
   await page.getByRole('heading', { name: /live|etcd/ }).waitFor();
   await watched.press('Data');
@@ -236,6 +238,7 @@ export async function keepsToRights(site: Site): Promise<void> {
   await watched.press('Users');
   await page.getByText('read and write: app/…').waitFor();
   await watched.end(/status of 40[013]/);
+  await followsALink(site, isOverEtcd);
 }
 
 const MIB = 1_024 * 1_024;

@@ -145,6 +145,11 @@ export class Etcd implements KeyStore {
     return { revision: Number(header.revision), count: Number(count), pairs: kvs.map(toPair) };
   }
 
+  /** Rejects if the user may not read the key. For `range`, such a key is only missing. */
+  async checkReadable(key: Bytes): Promise<void> {
+    await this.#range({ ...singleKey(key), limit: COUNT_ONLY });
+  }
+
   /** Returns the prefixes that the user's roles let the user read, in order. */
   async readablePrefixes(): Promise<Bytes[]> {
     if (this.#api.login.peek() === null) return [''];

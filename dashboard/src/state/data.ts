@@ -6,6 +6,7 @@ import { computed, effect, signal } from '@preact/signals';
 import type { Bytes } from '../data/bytes.js';
 import type { Expansion } from '../data/rows.js';
 import { LiveSource } from '../sources/live-source.js';
+import { parseKeyAddress } from './key-address.js';
 import { source } from './store.js';
 
 export type Tab =
@@ -61,5 +62,6 @@ effect(() => {
   expansion.value = COLLAPSED;
   searchInput.value = '';
   showsValues.value = false;
-  showKey(null);
+  // The key in the address stays open, so that a link works after a login.
+  showKey(live.peek() === null ? null : parseKeyAddress(location.hash));
 });

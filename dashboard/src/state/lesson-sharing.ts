@@ -2,11 +2,11 @@
  * Gives each step of a lesson an address, such as `#lesson=figure-8&step=3&rule=on&lang=es`, so that reload, Back and a
  * shared link work. `lesson` is the name of a built-in lesson, or the encoded file of a user. `#lessons` is the list.
  */
-import { batch, computed } from '@preact/signals';
 import { LANGUAGES } from '#simulator/scenarios/index.js';
 import { errorMessage } from '../sources/messages.js';
 import { language, t } from '../texts/translations.js';
-import { dashboardUrl, startLesson } from './commands.js';
+import { followAddress } from './address.js';
+import { startLesson } from './commands.js';
 import {
   addLesson,
   findBuiltIn,
@@ -16,38 +16,7 @@ import {
   type LessonSource,
 } from './lessons.js';
 import { decodeText, encodeText } from './link.js';
-import { lesson, showToast, view } from './store.js';
-
-/** The address of what is shown, from its `#` on. It is empty outside the lessons. */
-export const lessonAddress = computed(() => {
-  if (view.value === 'lessons') return `#lessons&lang=${language.value}`;
-  if (lesson.value === null || view.value !== 'cluster') return '';
-  const { definition, stepIndex, ruleOff } = lesson.value;
-  const rule = definition.rule !== null && !ruleOff ? '&rule=on' : '';
-  return `#lesson=${definition.link ?? definition.name}&step=${stepIndex + 1}${rule}&lang=${language.value}`;
-});
-
-/** True while the dashboard follows the browser's address. A new entry in the history would then defeat Back. */
-let isFollowing = false;
-
-export function followAddress(change: () => void): void {
-  isFollowing = true;
-  try {
-    batch(change);
-  } finally {
-    isFollowing = false;
-  }
-}
-
-/** Adds an entry to the browser's history for each step that the user goes to. */
-export function recordLessonHistory(): void {
-  // A subscription also reports the current value, which must not replace the address that the user has opened.
-  followAddress(() =>
-    lessonAddress.subscribe((address) => {
-      if (!isFollowing) history.pushState(null, '', dashboardUrl() + address);
-    }),
-  );
-}
+import { showToast, view } from './store.js';
 
 export async function openLessonFile(name: string, content: string): Promise<void> {
   const added = tryToAdd(name, content, await encodeText(content));

@@ -1,22 +1,26 @@
 /**
  * Decides what the dashboard shows when it is loaded. It reads the part of the URL after `#`, which browsers never send
- * to a server. That part may contain a shared playground, a lesson, or the dashboard's token.
+ * to a server. That part may contain a shared playground, a lesson, a key, or the dashboard's token.
  */
+import { followAddress, keyAddress, lessonAddress } from './address.js';
 import { isStandalone } from './assets.js';
 import { detectLiveCluster, leaveLesson, openLive, openPlayground, saveToken } from './commands.js';
-import { followAddress, lessonAddress, openLessonAddress } from './lesson-sharing.js';
+import { live, showKey } from './data.js';
+import { formatKeyAddress, parseAddress, parseKeyAddress } from './key-address.js';
+import { openLessonAddress } from './lesson-sharing.js';
 import { decompressLink } from './link.js';
 import { setPlayback } from './playback.js';
 import { lesson, playback, STANDARD_START, view } from './store.js';
 
 /**
  * `#s=` opens a playground at a certain moment, and `#lesson=` a lesson. Otherwise this opens the running cluster, or
- * the playground if there is none.
+ * the playground if there is none. `#key=` opens a key of the running cluster.
  */
 export async function openFromUrl(): Promise<void> {
-  const parameters = new URLSearchParams(location.hash.slice(1));
+  const parameters = parseAddress(location.hash);
   const script = parameters.get('s');
   takeToken(parameters.get('token'));
+  if (parameters.has('key')) view.value = 'data';
   if (isAboutLessons(parameters)) await openLessonAddress(parameters);
   if (script === null && (lesson.value === null || !parameters.has('lesson'))) {
     if (isStandalone || !(await openLive())) openPlayground({ start: STANDARD_START });
@@ -37,17 +41,22 @@ const isAboutLessons = (parameters: URLSearchParams): boolean =>
  */
 export function watchUrl(): void {
   addEventListener('hashchange', () => {
-    const parameters = new URLSearchParams(location.hash.slice(1));
+    const parameters = parseAddress(location.hash);
     if (isAboutLessons(parameters)) {
       void openLessonAddress(parameters);
       return;
     }
-    const wasInLesson = lesson.value !== null;
+
+    takeToken(parameters.get('token'));
+    const key = parseKeyAddress(location.hash);
+    const needsSource = lesson.value !== null || (key !== null && live.value === null);
     followAddress(() => {
       if (lessonAddress.value !== '') view.value = 'cluster';
       leaveLesson();
+      if (key !== null) view.value = 'data';
+      if (key !== null || keyAddress.value !== '') showKey(key);
     });
-    if (wasInLesson || parameters.has('token')) void openFromUrl();
+    if (needsSource || parameters.has('token')) void openFromUrl();
   });
 }
 
@@ -55,5 +64,7 @@ export function watchUrl(): void {
 function takeToken(token: string | null): void {
   if (token === null) return;
   saveToken(token);
-  history.replaceState(null, '', location.pathname);
+  const key = parseKeyAddress(location.hash);
+  const address = key === null ? keyAddress.value : formatKeyAddress(key);
+  history.replaceState(null, '', location.pathname + address);
 }

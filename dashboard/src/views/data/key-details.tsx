@@ -103,7 +103,7 @@ export function KeyDetails({ store, name }: Props) {
           onClose={() => setChosen(null)}
         />
       )}
-      {past === null && pair === null && (
+      {past === null && pair === null && error === null && (
         <p class="empty">
           {current === undefined ? t('loading …') : t('This key does not exist.')}
         </p>
@@ -140,6 +140,8 @@ async function readCurrent(
     revision,
     pairs: [pair = null],
   } = await readLatest(store, { ...query, withValues: true });
+  // A link can name any key, also one that is hidden from this user.
+  if (pair === null) await live.value?.store.checkReadable(key);
   const wasDeleted = previous?.pair && previous.pair.createRevision !== pair?.createRevision;
   return {
     revision,

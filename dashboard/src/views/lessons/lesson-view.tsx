@@ -6,7 +6,7 @@ import { isRecording } from '#simulator/exercises/recording.js';
 import { conclusionOf, COURSE } from '#simulator/scenarios/index.js';
 import { dashboardUrl, leaveLesson, playStep, startLesson } from '../../state/commands.js';
 import { goBackward, goForward } from '../../state/lesson-navigation.js';
-import { lessonAddress } from '../../state/lesson-sharing.js';
+import { lessonAddress } from '../../state/address.js';
 import { togglePlay } from '../../state/playback.js';
 import { frame, isPlaying, showToast, view, type OpenLesson } from '../../state/store.js';
 import { language, t } from '../../texts/translations.js';

@@ -31,7 +31,7 @@ export function testNginx(): void {
       const nginx = await startNginx(site);
       const direct = await site.connect();
       await direct.put(KEY, VALUE);
-      const watched = await open(`${nginx.origin}/relevo`, BROWSER_OPTIONS);
+      const watched = await open(`${nginx.origin}/relevo#key=${KEY}`, BROWSER_OPTIONS);
       const node = site.cluster.node('ada').id;
       await givesNoData(watched, node, '');
 
@@ -120,6 +120,9 @@ async function editsAKey(watched: WatchedPage, token: string): Promise<void> {
   await page.getByLabel('User', { exact: true }).fill(ROOT.name);
   await page.getByLabel('Password').fill(ROOT.password);
   await watched.press('log in');
+  await shows(valueOf(watched), VALUE);
+  expect(page.url()).toContain(`/relevo/#key=${KEY}`);
+  await watched.press('Cluster');
   await page.getByText('1 of 1 healthy').waitFor();
 
   await watched.press('Data');
@@ -128,6 +131,9 @@ async function editsAKey(watched: WatchedPage, token: string): Promise<void> {
   await page.locator('textarea').fill('edited');
   await watched.press('save');
   await shows(valueOf(watched), 'edited');
+  await shows(page.locator('.history del'), VALUE);
+  await watched.press('restore');
+  await shows(valueOf(watched), VALUE);
 
   // Without TLS at the front, the browser has no clipboard.
   await page.evaluate('delete Navigator.prototype.clipboard');
@@ -154,7 +160,7 @@ async function servesEtcdctl({ endpoint, authority }: Nginx): Promise<void> {
       ...words,
     ]);
   const { stdout } = await etcdctl(`--user=${ROOT.name}:${ROOT.password}`, 'get', KEY);
-  expect(stdout).toBe(`${KEY}\nedited\n`);
+  expect(stdout).toBe(`${KEY}\n${VALUE}\n`);
   await expect(etcdctl('get', KEY)).rejects.toThrow('user name is empty');
 }
 

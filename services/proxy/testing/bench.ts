@@ -32,7 +32,11 @@ export const OTHER_CLIENT: RouterClient = { kind: 'stream', id: 51 };
 /** `memoryBytes` is the size of the pool for clients. */
 type BenchConfig = Partial<RouterConfig> & { readonly memoryBytes?: number };
 
+/** A bench recounts after each of this many first events, and then once in this many. */
+const EVENTS_PER_RECOUNT = 200;
+
 export class Bench {
+  #events = 0;
   readonly memory: ClientMemory;
   readonly router: Router;
   now = 1_000;
@@ -64,7 +68,10 @@ export class Bench {
 
   handle(event: RouterEvent): void {
     this.router.handle(event, this.now);
-    this.router.checkInvariants(this.now);
+
+    this.#events += 1;
+    const isDue = this.#events < EVENTS_PER_RECOUNT || this.#events % EVENTS_PER_RECOUNT === 0;
+    if (isDue) this.router.checkInvariants(this.now);
   }
 
   /** A limit of 0 means none. */

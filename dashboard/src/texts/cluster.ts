@@ -9,7 +9,7 @@ export const CLUSTER_TEXTS = {
   'a majority is {count}': ['la mayoría es {count}', 'la majorité est de {count}'],
   '{up} of {all} running': ['{up} de {all} en marcha', '{up} sur {all} en marche'],
   'state unknown': ['estado desconocido', 'état inconnu'],
-  '{up} of {all} healthy': ['sanos: {up} de {all}', 'sains : {up} sur {all}'],
+  '{up} of {all} healthy': ['disponibles: {up} de {all}', 'disponibles : {up} sur {all}'],
   'no writes possible': ['no se puede escribir', 'écriture impossible'],
   'one more failure stops writes': [
     'un fallo más detiene las escrituras',
@@ -112,8 +112,8 @@ export const CLUSTER_TEXTS = {
     'Activez le trafic, et tuez le leader. Que feront les autres ?',
   ],
   'A leader needs {majority} of {all} nodes. Bring {missing} back to end the outage.': [
-    'Un líder necesita {majority} de {all} nodos. Recupere {missing} para terminar la interrupción.',
-    'Un leader a besoin de {majority} nœuds sur {all}. Ramenez-en {missing} pour finir la panne.',
+    'Un líder necesita {majority} de {all} nodos. Recupere {missing} para restablecer el servicio.',
+    'Un leader a besoin de {majority} nœuds sur {all}. Relancez-en {missing} pour rétablir le service.',
   ],
   'Until then, there was no majority. Requests that could not wait failed.': [
     'Hasta entonces no hubo mayoría. Las peticiones que no podían esperar fallaron.',
@@ -128,8 +128,8 @@ export const CLUSTER_TEXTS = {
     't{term} signifie mandat {term}. Chaque élection ouvre un nouveau mandat.',
   ],
   'The first node with {majority} of {all} votes will lead.': [
-    'Liderará el primer nodo con {majority} de {all} votos.',
-    'Le premier nœud avec {majority} votes sur {all} dirigera.',
+    'Será líder el primer nodo que logre {majority} de {all} votos.',
+    'Le premier nœud à obtenir {majority} voix sur {all} sera leader.',
   ],
   'The proxy holds requests for a while: {count} waiting.': [
     'El proxy retiene las peticiones un tiempo: {count} en espera.',
@@ -150,8 +150,8 @@ export const CLUSTER_TEXTS = {
   Timeout: ['Plazo', 'Délai'],
   'fixed by ELECTION_TIMEOUT': ['fijado por ELECTION_TIMEOUT', 'fixé par ELECTION_TIMEOUT'],
   'at {name}, adapts to the network; wrong suspicions: {wrong}': [
-    'en {name}, se adapta a la red; sospechas erróneas: {wrong}',
-    'chez {name}, s’adapte au réseau ; soupçons à tort : {wrong}',
+    'en {name}, se adapta a la red; falsas alarmas: {wrong}',
+    'chez {name}, s’adapte au réseau ; fausses alertes : {wrong}',
   ],
   'heartbeat {heartbeat}, round trip {trip}, longest delay {delay}': [
     'latido {heartbeat}, ida y vuelta {trip}, mayor retraso {delay}',
@@ -203,7 +203,7 @@ export const CLUSTER_TEXTS = {
   ],
   'not done, because the proxy does not answer': [
     'no se hizo, porque el proxy no responde',
-    'pas fait, car le proxy ne répond pas',
+    'action impossible, car le proxy ne répond pas',
   ],
   'The cluster has sent no update for {time}. Its state is unknown.': [
     'El clúster no envía novedades desde hace {time}. Su estado es desconocido.',
@@ -212,13 +212,16 @@ export const CLUSTER_TEXTS = {
   disconnected: ['sin conexión', 'déconnecté'],
   'checks: {count}': ['comprobaciones: {count}', 'vérifications : {count}'],
   'no node answers': ['ningún nodo responde', 'aucun nœud ne répond'],
-  'no violation seen': ['ninguna violación vista', 'aucune violation vue'],
+  'no violation seen': ['ninguna violación detectada', 'aucune violation détectée'],
   'nodes checked: {up} of {all}': [
     'nodos comprobados: {up} de {all}',
     'nœuds vérifiés : {up} sur {all}',
   ],
   'a property is broken': ['una propiedad no se cumple', 'une propriété est violée'],
-  'all properties hold': ['se cumplen todas las propiedades', 'toutes les propriétés tiennent'],
+  'all properties hold': [
+    'se cumplen todas las propiedades',
+    'toutes les propriétés sont vérifiées',
+  ],
   'no leader': ['sin líder', 'pas de leader'],
   'loading …': ['cargando …', 'chargement …'],
   'the cluster': ['el clúster', 'le cluster'],
@@ -231,7 +234,7 @@ export const CLUSTER_TEXTS = {
   '(click: cut it)': ['(clic: cortarlo)', '(clic : le couper)'],
   '(click: drop it)': ['(clic: perderlo)', '(clic : le perdre)'],
   '{count} waiting': ['{count} en espera', '{count} en attente'],
-  healthy: ['sano', 'sain'],
+  healthy: ['disponible', 'disponible'],
   connecting: ['conectando', 'connexion'],
   unreachable: ['inaccesible', 'injoignable'],
   suspected: ['sospechoso', 'suspect'],
@@ -310,7 +313,7 @@ export const CLUSTER_TEXTS = {
   timers: ['plazos', 'délais'],
   '{name} every {time}': ['{name} cada {time}', '{name} toutes les {time}'],
   '{name} after {time}': ['{name} tras {time}', '{name} après {time}'],
-  unhealthy: ['con problemas', 'en difficulté'],
+  unhealthy: ['no disponible', 'indisponible'],
   actions: ['acciones', 'actions'],
   'send directly to {name}, without the proxy': [
     'enviar directamente a {name}, sin el proxy',
@@ -337,7 +340,7 @@ export const CLUSTER_TEXTS = {
   s: ['s', 's'],
   stop: ['detener', 'arrêter'],
   'r: stop cleanly; a leader transfers the leadership first': [
-    'r: detener con orden; un líder cede antes el liderazgo',
+    'r: detener de forma ordenada; un líder cede antes el liderazgo',
     'r : arrêter proprement ; un leader passe d’abord la main',
   ],
   kill: ['matar', 'tuer'],
@@ -354,7 +357,7 @@ export const CLUSTER_TEXTS = {
   ],
   'cut power': ['cortar la corriente', 'couper le courant'],
   'wipe disk': ['borrar el disco', 'effacer le disque'],
-  'time out': ['agotar el plazo', 'expirer le délai'],
+  'time out': ['agotar el plazo', 'faire expirer le délai'],
   't: let its election timer expire now': [
     't: agotar ya su plazo de elección',
     't : faire expirer son délai d’élection maintenant',

@@ -435,8 +435,8 @@ export const EVENT_TEXTS = checkTranslations({
 
   // Warnings about the settings of the playground.
   'timeout-too-short': [
-    'el plazo de elección debe ser de al menos {ms} ms: si no, los seguidores sustituyen a un líder sano',
-    'le délai d’élection doit être d’au moins {ms} ms : sinon les suiveurs remplacent un leader sain',
+    'el plazo de elección debe ser de al menos {ms} ms: si no, los seguidores sustituyen a un líder que funciona',
+    'le délai d’élection doit être d’au moins {ms} ms : sinon les suiveurs remplacent un leader qui fonctionne',
   ],
   'elections-impossible': [
     'una respuesta tarda {ms} ms, más que cualquier plazo: nadie puede ganar una elección',

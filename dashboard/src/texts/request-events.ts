@@ -70,7 +70,7 @@ export const REQUEST_EVENT_TEXTS = {
   ],
 
   // The proxy: health.
-  'node-healthy': ['#{node} está sano', '#{node} est en bonne santé'],
+  'node-healthy': ['#{node} está disponible', '#{node} est disponible'],
   'node-lost': ['se ha perdido la conexión con #{node}', 'la connexion avec #{node} est perdue'],
   'node-silent': [
     '#{node} calla: su conexión está abierta, pero no llega nada',
@@ -136,7 +136,7 @@ export const REQUEST_EVENT_TEXTS = {
   ],
   'retry-lost': ['su conexión está cerrada', 'sa connexion est fermée'],
   'retry-silent': ['calla', 'il est muet'],
-  'retry-unhealthy': ['no está sano', 'il n’est pas en bonne santé'],
+  'retry-unhealthy': ['no está disponible', 'il n’est pas disponible'],
   'retry-unanswered': ['no ha respondido a tiempo', 'il n’a pas répondu à temps'],
   'retry-deposed': [
     'ahora otro nodo recibe las escrituras',

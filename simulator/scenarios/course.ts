@@ -7,6 +7,7 @@ export const COURSE: readonly string[] = [
   'election',
   'one-write',
   'new-leader',
+  'split-vote',
   'leader-cut-off',
   'three-without-synchronisation',
   'happy-path',
@@ -22,7 +23,7 @@ export const DEEPER_LESSONS = [
   },
   {
     title: 'Elections',
-    names: ['three-servers', 'split-vote', 'silent-leader', 'stale-candidate-refused'],
+    names: ['three-servers', 'silent-leader', 'stale-candidate-refused'],
   },
   {
     title: 'Terms',

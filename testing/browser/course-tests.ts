@@ -25,6 +25,8 @@ const UNREADABLE = `[...document.querySelectorAll('.diagram text')].filter((text
 const FACTS: Readonly<Record<string, string>> = {
   'one-write not-yet': 'ada, leader, x=1',
   'one-write applied': 'ada, leader, x=2',
+  'split-vote no-majority': 'bob, candidate, term 1, voted for Bob',
+  'split-vote next-term': 'ada → bob: my vote',
   'happy-path written': 'proxy → ada: write x=1',
   'happy-path first-read': 'proxy → bob: read x',
   'happy-path second-read': 'proxy → cy: read x',
@@ -32,7 +34,7 @@ const FACTS: Readonly<Record<string, string>> = {
   'follower-off cy-killed': 'Cy: unhealthy',
   'follower-off second-read': 'proxy → bob: read x',
   'follower-off cy-back': 'Cy: healthy',
-  'follower-off cy-reads': 'proxy → cy: read y',
+  'follower-off cy-reads': 'proxy → cy: read z',
   'leader-off queued': 'in the queue: 1',
   'leader-off taken-over': 'in the queue: 1',
   'leader-off released': 'in the queue: 0',

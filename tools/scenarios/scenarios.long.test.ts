@@ -155,6 +155,29 @@ describe('texts', () => {
   );
 });
 
+describe('the course', () => {
+  const scenarios = lessons
+    .map(({ scenario }) => scenario)
+    .filter(({ name }) => COURSE.includes(name));
+
+  test('shows no timeouts that rise from Ada to Cy, because they look like priorities', () => {
+    const rising = scenarios
+      .filter(({ steps }) => steps.some(({ picture }) => picture.parts.includes('timers')))
+      .filter(({ cluster }) => {
+        const [ada, bob, cy] = cluster.electionMs;
+        return (ada ?? 0) < (bob ?? 0) && (bob ?? 0) < (cy ?? 0);
+      });
+    expect(rising.map(({ name }) => name)).toEqual([]);
+  });
+
+  test('writes no key that is a word in English, Spanish or French', () => {
+    const writes = scenarios
+      .flatMap(({ steps }) => steps.flatMap(({ statements }) => statements.map(({ text }) => text)))
+      .filter((text) => /\bset [aeiouy] /.test(text));
+    expect(writes).toEqual([]);
+  });
+});
+
 describe('a scenario that is wrong about the cluster fails', () => {
   test.each([
     ['expect leader is bob', 'ada is the leader in term 1'],

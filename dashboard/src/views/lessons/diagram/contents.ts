@@ -60,7 +60,11 @@ export function describeNode(
     rows.push({ kind: 'vote', text });
   }
   const timer = status.timers.find((each) => each.name === 'election');
-  if (parts.includes('timers') && timer !== undefined && role === 'follower') {
+  if (
+    parts.includes('timers') &&
+    timer !== undefined &&
+    (role === 'follower' || role === 'candidate')
+  ) {
     const seconds = formatNumber(Math.round(timer.leftMs / 100) / 10);
     rows.push({
       kind: 'timer',

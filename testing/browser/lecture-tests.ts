@@ -132,6 +132,7 @@ export function testOwnLessons(): void {
       const folder = temporaryDirectory();
       execFileSync(process.execPath, ['dashboard/standalone.js', '--out', folder], { cwd: ROOT });
       const watched = await open(`file://${folder}/index.html`);
+      await watched.press('Cluster');
       await watched.page.getByText('all properties hold').waitFor();
       await watched.hurry();
       await watched.press('Kill the leader');

@@ -14,9 +14,10 @@ import { lesson, playback, STANDARD_START, view } from './store.js';
 
 /**
  * `#s=` opens a playground at a certain moment, and `#lesson=` a lesson. Otherwise this opens the running cluster, or
- * the playground if there is none. `#key=` opens a key of the running cluster.
+ * the playground if there is none. `#key=` opens a key of the running cluster. The standalone page opens on the course.
  */
 export async function openFromUrl(): Promise<void> {
+  if (isStandalone && location.hash === '') history.replaceState(null, '', '#lessons');
   const parameters = parseAddress(location.hash);
   const script = parameters.get('s');
   takeToken(parameters.get('token'));

@@ -13,6 +13,7 @@ export const COURSE: readonly string[] = [
   'happy-path',
   'follower-off',
   'leader-off',
+  'dashboard',
 ];
 
 /** The other lessons, by topic. They assume the course. */

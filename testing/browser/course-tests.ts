@@ -21,6 +21,17 @@ const UNREADABLE = `[...document.querySelectorAll('.diagram text')].filter((text
   });
 }).map((text) => text.textContent)`;
 
+/** Runs in the browser. Lists the role, term, symbol and colour of each box and circle. */
+const LOOKS = `[...document.querySelectorAll('.role-look')].map((node) => [
+  /role-look (.* term-\\w+)/.exec(node.getAttribute('class'))[1],
+  node.querySelector('.icon').textContent + getComputedStyle(node.querySelector('.head, .disc')).fill,
+])`;
+
+/** Runs in the browser. A message may be gone before the test looks for it. */
+const NOTE_VOTES = `new MutationObserver(() => {
+  if (document.querySelector('.flight.flight-vote')) document.body.dataset.sawVote = '';
+}).observe(document.body, { subtree: true, childList: true })`;
+
 /** What these captions say, and their scenarios cannot check. Each text is in the description of the picture. */
 const FACTS: Readonly<Record<string, string>> = {
   'one-write not-yet': 'ada, leader, x=1',
@@ -38,6 +49,8 @@ const FACTS: Readonly<Record<string, string>> = {
   'leader-off queued': 'in the queue: 1',
   'leader-off taken-over': 'in the queue: 1',
   'leader-off released': 'in the queue: 0',
+  'dashboard candidate': '1 waiting',
+  'dashboard elected': 'ada down, bob leader, cy follower',
 };
 
 /** All steps that Next must lead through. */
@@ -58,11 +71,12 @@ export function testCourse(): void {
   test.each(IS_FULL_SIZE ? LANGUAGES : (['en'] as const))(
     'Next alone leads to its end, and each step fits a laptop and a phone: %s',
     async (language) => {
-      const watched = await openFile(`#lessons&lang=${language}`);
+      const watched = await openFile(language === 'en' ? '' : `#lessons&lang=${language}`);
       const { page } = watched;
       await page.locator('.course .accent').click();
       await watched.hurry();
       const problems: string[] = [];
+      const looks = new Map<string, string>();
       const screens = [...SCREENS];
       for (const { name, id, picture, texts } of listSteps()) {
         const hasControls = picture.parts.includes('controls');
@@ -78,31 +92,42 @@ export function testCourse(): void {
           found.push('a mark is missing');
         if (picture.arrows.length > 0 && (await page.locator('.arrow').count()) === 0)
           found.push('no arrow');
+        for (const [role, look] of await page.evaluate<[string, string][]>(LOOKS)) {
+          if ((looks.get(role) ?? look) !== look) found.push(`${role} has another look`);
+          looks.set(role, look);
+        }
         const fact = language === 'en' ? FACTS[`${name} ${id}`] : undefined;
         if (fact !== undefined)
-          expect(await page.locator('.diagram').getAttribute('aria-label')).toContain(fact);
+          expect(await page.locator('.stage > svg').getAttribute('aria-label')).toContain(fact);
         problems.push(...found.map((problem) => `${name} ${id}: ${problem}`));
         await page.locator('.lesson .accent:enabled').dispatchEvent('click');
       }
       expect(problems).toEqual([]);
+      expect(looks.get('candidate term-1')).toMatch(/^\?/);
       await page.locator('.lesson-list').first().waitFor();
       await watched.end();
     },
     WALK_TIMEOUT_MS,
   );
 
-  test('at its end, the learner crashes the leader, and a write still succeeds', async () => {
-    const watched = await openFile('#lesson=leader-off&step=99');
+  test('at its end, the learner kills the leader, sees the votes travel, and gets a summary', async () => {
+    const watched = await openFile('#lesson=dashboard&step=5');
     const { page } = watched;
-    await watched.press('Crash the leader');
-    await page.locator('.is-down').waitFor();
+    await page.locator('.node.follower').nth(1).waitFor();
+    await page.evaluate(NOTE_VOTES);
+    await watched.press('Kill the leader');
+    await page.locator('body[data-saw-vote] .node.down').waitFor();
     await watched.hurry();
     await watched.press('Write a new x');
     await page.locator('.row-result', { hasText: /^OK$/ }).waitFor();
-    expect(await page.locator('.is-leader').count()).toBe(1);
+    expect(await page.locator('.node.leader').count()).toBe(1);
     expect(await watched.violations()).toEqual([]);
     await watched.press('Restart crashed nodes');
-    await page.locator('.is-follower').nth(1).waitFor();
+    await page.locator('.node.follower').nth(1).waitFor();
+
+    await watched.press('Next');
+    await page.getByText('npm start').waitFor();
+    expect(await watched.violations()).toEqual([]);
     await watched.end();
   });
 

@@ -38,7 +38,7 @@ const LINKS = [
 ];
 
 /** Runs in the browser. Lists the parts of a lesson that are absent, tiny, outside their frame, or need scrolling. */
-export const OFF_SCREEN = `['html', '.lesson', '.caption', '.node .disc, .outline', '.node .name, .diagram text', '.lesson .accent'].filter((selector) => {
+export const OFF_SCREEN = `['html', '.lesson', '.caption', '.node .disc, .outline, .course-summary', '.node .name, .diagram text, .course-summary code', '.lesson .accent'].filter((selector) => {
   const parts = [...document.querySelectorAll(selector)];
   return parts.length === 0 || parts.some((part) => {
     const { top, left, bottom, right, height } = part.getBoundingClientRect();

@@ -88,6 +88,9 @@ function speedFactor({ atMs, travelMs }: Playground): number {
   if (player === null) return slowMotionFactor(speed, travelMs);
   if (lessonStep?.picture.parts.includes('diagram') === true)
     return diagramFactor(lessonStep, atMs);
+  // The lesson's recorded events do not include those that the learner causes.
+  if (lessonStep?.picture.parts.includes('controls') === true)
+    return slowMotionFactor(speed, travelMs);
   const isWaiting = lessonEventsMs.every((eventMs) => Math.abs(eventMs - atMs) > QUIET_MS);
   return isWaiting ? WAITING_FACTOR : slowMotionFactor(speed, travelMs);
 }

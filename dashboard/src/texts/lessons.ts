@@ -43,7 +43,6 @@ export const LESSON_TEXTS = {
   Start: ['Empezar', 'Commencer'],
   'Lesson {number} of {count}': ['Lección {number} de {count}', 'Leçon {number} sur {count}'],
   'result unknown': ['resultado incierto', 'résultat inconnu'],
-  crashed: ['caído', 'en panne'],
   'no data': ['sin datos', 'aucune donnée'],
   '(empty)': ['(vacío)', '(vide)'],
   'timer: {seconds} s': ['plazo: {seconds} s', 'délai : {seconds} s'],
@@ -65,7 +64,6 @@ export const LESSON_TEXTS = {
   'I have it': ['la tengo', 'je l’ai'],
   check: ['consulta', 'question'],
   checked: ['respuesta', 'réponse'],
-  'Crash the leader': ['Tumbar al líder', 'Faire tomber le leader'],
   'Write a new x': ['Cambiar x', 'Modifier x'],
   'Restart crashed nodes': ['Reiniciar nodos', 'Relancer les nœuds'],
   Replication: ['Replicación', 'Réplication'],
@@ -76,6 +74,36 @@ export const LESSON_TEXTS = {
     'Errores frecuentes y sus consecuencias',
     'Les erreurs classiques et leurs conséquences',
   ],
+  'What you have learned': ['Lo que ha aprendido', 'Ce qu’il faut retenir'],
+  'One leader puts all writes in order, in a log.': [
+    'Un único líder ordena todas las escrituras en un registro.',
+    'Un seul leader ordonne toutes les écritures dans un journal.',
+  ],
+  'Followers copy the log. A write is committed when a majority has it.': [
+    'Los seguidores lo copian. Una escritura se confirma cuando la tiene la mayoría.',
+    'Les suiveurs le recopient. Une écriture est validée dès qu’une majorité l’a enregistrée.',
+  ],
+  'If the leader fails, a majority elects another. Random timeouts make ties rare.': [
+    'Si el líder falla, la mayoría elige a otro. Con plazos aleatorios, rara vez hay empate.',
+    'Si le leader tombe, la majorité en élit un autre. Grâce aux délais aléatoires, les égalités sont rares.',
+  ],
+  'The proxy finds the leader, spreads the reads, and holds requests in an election.': [
+    'El proxy localiza al líder, reparte las lecturas y retiene las peticiones durante una elección.',
+    'Le proxy trouve le leader, répartit les lectures et fait patienter les requêtes pendant une élection.',
+  ],
+  'Go on in a terminal, in Relevo’s folder': [
+    'Para seguir, abra una terminal en la carpeta de Relevo',
+    'Pour continuer, ouvrez un terminal dans le dossier de Relevo',
+  ],
+  'Start a real cluster, with its dashboard:': [
+    'Arranque un clúster real, con su panel:',
+    'Lancez un vrai cluster et son tableau de bord :',
+  ],
+  'Write Raft’s rules yourself, in the exercises:': [
+    'Programe las reglas de Raft en los ejercicios:',
+    'Codez les règles de Raft dans les exercices :',
+  ],
+  'More lessons': ['Más lecciones', 'Autres leçons'],
   'new playground:': ['nuevo simulador:', 'nouveau simulateur :'],
   'one node': ['un nodo', 'un nœud'],
   '{count} nodes': ['{count} nodos', '{count} nœuds'],

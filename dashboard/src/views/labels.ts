@@ -39,6 +39,20 @@ export const TERM_COLOURS = 6;
 /** Each Raft term has a fixed colour. Green, amber and red are not used, because they show health. */
 export const termClass = (term: number): string => `term-${term % TERM_COLOURS}`;
 
+export interface RoleLook {
+  readonly icon: string;
+  /** They set the colours (picture.css). */
+  readonly classes: string;
+}
+
+/** How a node looks, both as a circle of the dashboard and as a box of the course. */
+export function roleLook(member: MemberStatus): RoleLook {
+  const { state, status } = member;
+  const role = displayRole(member);
+  const colour = state === 'up' && status !== undefined ? termClass(status.term) : 'term-none';
+  return { icon: roleIcon(role), classes: `role-look ${role} ${colour}` };
+}
+
 export const termLabel = (term: number): string => `t${term}`;
 
 export const MESSAGE_NAMES: Readonly<Record<string, Text>> = {

@@ -194,7 +194,9 @@ export const PARTS = [
   'leader',
   'health',
   'queue',
+  'dashboard',
   'controls',
+  'summary',
   'nothing',
 ] as const;
 export type Part = (typeof PARTS)[number];

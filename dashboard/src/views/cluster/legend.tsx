@@ -2,7 +2,7 @@
 import { isOverEtcd } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 
-export function Legend() {
+export function Legend({ hasLogs = true }: { hasLogs?: boolean }) {
   const renderItem = (className: string, text: string) => (
     <li>
       <i class={className} /> {text}
@@ -19,8 +19,8 @@ export function Legend() {
           {renderItem('dot flight-heartbeat', t('heartbeat'))}
           {renderItem('dot flight-entries', t('entries'))}
           {renderItem('dot flight-vote', t('vote'))}
-          {renderItem('cell committed', t('committed'))}
-          {renderItem('cell', t('not known to be committed'))}
+          {hasLogs && renderItem('cell committed', t('committed'))}
+          {hasLogs && renderItem('cell', t('not known to be committed'))}
         </>
       )}
     </ul>

@@ -3,7 +3,7 @@
  * The caption says what happens. When the step has played, it adds what that proves.
  */
 import { isRecording } from '#simulator/exercises/recording.js';
-import { conclusionOf, COURSE } from '#simulator/scenarios/index.js';
+import { conclusionOf, COURSE, type Part } from '#simulator/scenarios/index.js';
 import { dashboardUrl, leaveLesson, playStep, startLesson } from '../../state/commands.js';
 import { goBackward, goForward } from '../../state/lesson-navigation.js';
 import { lessonAddress } from '../../state/address.js';
@@ -12,8 +12,11 @@ import { frame, isPlaying, showToast, view, type OpenLesson } from '../../state/
 import { language, t } from '../../texts/translations.js';
 import { copyLink } from '../sharing.js';
 import { IconButton } from '../widgets/icon.js';
+import { DashboardPicture } from './dashboard-picture.js';
 import { Diagram } from './diagram/diagram.js';
+import { Experiments } from './experiments.js';
 import { Scene } from './scene.js';
+import { Summary } from './summary.js';
 
 async function share(): Promise<void> {
   await copyLink(dashboardUrl() + lessonAddress.value);
@@ -25,15 +28,25 @@ function hasStepEnded({ steps, stepIndex }: OpenLesson): boolean {
   return end !== undefined && shown?.atMs === end.atMs && shown.actions === end.actions;
 }
 
+function choosePicture(parts: readonly Part[]) {
+  if (parts.includes('summary')) return Summary;
+  if (parts.includes('dashboard')) return DashboardPicture;
+  return parts.includes('diagram') ? Diagram : Scene;
+}
+
 export function LessonView({ lesson }: { lesson: OpenLesson }) {
   const { definition, steps, stepIndex } = lesson;
   const { title, about } = definition.texts[language.value];
   const [step, status] = [steps[stepIndex], frame.value?.status];
-  const isDiagram = step?.picture.parts.includes('diagram') === true;
-  const Picture = isDiagram ? Diagram : Scene;
+  const parts = step?.picture.parts ?? [];
+  const Picture = choosePicture(parts);
+  const isForBeginners = Picture !== Scene;
   const number = definition.link === undefined ? COURSE.indexOf(definition.name) + 1 : 0;
   return (
-    <main class={isDiagram ? 'lesson with-diagram' : 'lesson'} data-ended={hasStepEnded(lesson)}>
+    <main
+      class={isForBeginners ? 'lesson for-beginners' : 'lesson'}
+      data-ended={hasStepEnded(lesson)}
+    >
       <div class="lesson-title">
         <IconButton name="list" label={t('Lessons')} onClick={() => (view.value = 'lessons')} />
         <h1>
@@ -47,7 +60,7 @@ export function LessonView({ lesson }: { lesson: OpenLesson }) {
         <IconButton name="link" label={t('link to this lesson')} onClick={() => void share()} />
         <IconButton name="close" label={t('leave the lesson')} onClick={leaveLesson} />
       </div>
-      {step && !isDiagram && (
+      {step && !isForBeginners && (
         <p class={stepIndex === 0 && definition.rule !== null ? 'about needed' : 'about'}>
           {about}
         </p>
@@ -57,6 +70,7 @@ export function LessonView({ lesson }: { lesson: OpenLesson }) {
       ) : (
         <p class="empty">{t('loading …')}</p>
       )}
+      {status && parts.includes('controls') && <Experiments status={status} />}
       <Caption lesson={lesson} />
       <Controls lesson={lesson} />
     </main>
@@ -90,6 +104,7 @@ function Caption({ lesson }: { lesson: OpenLesson }) {
 
 function Controls({ lesson }: { lesson: OpenLesson }) {
   const { definition, stepIndex, ruleOff } = lesson;
+  const isSummary = lesson.steps[stepIndex]?.picture.parts.includes('summary') === true;
   const ruleLabels = isRecording(definition.rule?.name ?? '')
     ? { off: t('your rule'), on: t('right rule') }
     : { off: t('rule off'), on: t('rule on') };
@@ -129,7 +144,7 @@ function Controls({ lesson }: { lesson: OpenLesson }) {
         aria-disabled={lesson.steps.length === 0}
         onClick={() => goForward(lesson)}
       >
-        {t('Next')}
+        {t(isSummary ? 'More lessons' : 'Next')}
       </button>
     </div>
   );

@@ -6,7 +6,7 @@ import type { MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import { NO_NODE } from '#dashboard/src/sources/source.js';
 import { selectedNode } from '#dashboard/src/state/store.js';
 import { t } from '#dashboard/src/texts/translations.js';
-import { displayRole, roleIcon, shortName, termClass, termLabel } from '../../labels.js';
+import { displayRole, roleLook, shortName, termLabel } from '../../labels.js';
 import { hidesCountdown, leftMs } from '../timers.js';
 import { NODE_RADIUS, TIMER_RADIUS, type Position } from './geometry.js';
 
@@ -21,13 +21,14 @@ type Props = { member: MemberStatus; centre: Position; note: string; atMs: numbe
 
 export function NodeGlyph({ member, centre, note, atMs }: Props) {
   const role = displayRole(member);
+  const { icon, classes } = roleLook(member);
   const { status, node, name } = member;
   const isSelected = selectedNode.value === node;
   const isRunning = member.state === 'up' && status !== undefined;
   const isCampaigning = status?.election !== undefined;
   return (
     <g
-      class={`node ${role} ${isRunning ? termClass(status.term) : 'term-none'} ${isSelected ? 'selected' : ''}`}
+      class={`node ${classes} ${isSelected ? 'selected' : ''}`}
       transform={`translate(${centre.x} ${centre.y})`}
       onClick={() => (selectedNode.value = isSelected ? NO_NODE : node)}
     >
@@ -37,7 +38,7 @@ export function NodeGlyph({ member, centre, note, atMs }: Props) {
       {isRunning && <TimerArc member={member} atMs={atMs} />}
       <circle class="disc" r={NODE_RADIUS} />
       <text class="icon" dy="-2">
-        {roleIcon(role)}
+        {icon}
       </text>
       <text class="term" dy="13">
         {status === undefined ? '–' : termLabel(status.term)}

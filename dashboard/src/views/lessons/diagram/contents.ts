@@ -1,4 +1,4 @@
-/** What the boxes and arrows of a diagram say. It is all in words, because a beginner knows none of our symbols. */
+/** What the boxes and arrows of a diagram say. Words stand beside the dashboard's symbols, and so teach them. */
 import type { ClusterStatus, MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import type { CallStatus, MessageKind } from '#simulator/playground/index.js';
 import type { Part } from '#simulator/scenarios/index.js';
@@ -6,7 +6,7 @@ import type { Arrow, NodeValues } from '#dashboard/src/sources/messages.js';
 import { NO_NODE } from '#dashboard/src/sources/source.js';
 import { nodeName } from '#dashboard/src/state/store.js';
 import { formatNumber, t, type Text } from '#dashboard/src/texts/translations.js';
-import { displayRole } from '../../labels.js';
+import { displayRole, flightClass, roleLook, type RoleLook } from '../../labels.js';
 
 const ENTRIES_MAX = 2;
 
@@ -24,6 +24,8 @@ export interface Box {
   readonly name: string;
   /** `client`, `proxy`, `node`, or the role of a node. */
   readonly kind: string;
+  /** Absent if the box shows no role. */
+  readonly look?: RoleLook;
   readonly rows: readonly Row[];
 }
 
@@ -42,7 +44,8 @@ export function describeNode(
     return {
       name,
       kind: 'down',
-      rows: [...rows, { kind: 'role', text: t('crashed'), tone: 'bad' }],
+      look: roleLook(member),
+      rows: [...rows, { kind: 'role', text: t('down'), tone: 'bad' }],
     };
   // A node that is starting still has the status from before its crash.
   if (status === undefined || member.seenMsAgo > 0) return { name, kind: 'node', rows };
@@ -80,7 +83,8 @@ export function describeNode(
     );
     rows.push({ kind: 'entry', text: 'log', entries: entries.slice(-ENTRIES_MAX) });
   }
-  return { name, kind: parts.includes('roles') ? role : 'node', rows };
+  if (!parts.includes('roles')) return { name, kind: 'node', rows };
+  return { name, kind: role, look: roleLook(member), rows };
 }
 
 export function describeProxy(
@@ -142,6 +146,10 @@ const MESSAGE_LABELS: Readonly<Record<Exclude<MessageKind, 'request' | 'answer'>
   'read-check': 'check',
   'read-checked': 'checked',
 };
+
+/** An arrow has the colour of its message in the dashboard. */
+export const arrowClass = (kind: MessageKind): string =>
+  flightClass(['copy', 'stored', 'commit'].includes(kind) ? 'append' : kind);
 
 export function labelArrow({ kind, call }: Arrow): string {
   if (kind !== 'request' && kind !== 'answer') return t(MESSAGE_LABELS[kind]);

@@ -11,6 +11,7 @@ import { t } from '#dashboard/src/texts/translations.js';
 import { between, type Point } from '../../cluster/ring/geometry.js';
 import { useSize } from '../../widgets/hooks.js';
 import {
+  arrowClass,
   describeClient,
   describeNode,
   describeProxy,
@@ -18,11 +19,19 @@ import {
   type Box,
   type Row,
 } from './contents.js';
-import { Controls } from './controls.js';
-import { BOX_WIDTH, chooseLayout, connect, PADDING, ROW_HEIGHT, type Place } from './layout.js';
+import {
+  BOX_WIDTH,
+  chooseLayout,
+  connect,
+  PADDING,
+  ROW_HEIGHT,
+  WIDE_ASPECT_MIN,
+  type Place,
+} from './layout.js';
 
-const WIDE_ASPECT_MIN = 1.3;
 const ROW_WIDTH = BOX_WIDTH - 2 * PADDING;
+const HEAD_HEIGHT = PADDING + ROW_HEIGHT;
+const ICON_X = 20 - BOX_WIDTH / 2;
 const ENTRY = { left: -32, width: 44, step: 49 };
 /** The arrows of the two directions run this far beside the middle. */
 const LANE_OFFSET = 13;
@@ -75,52 +84,52 @@ export function Diagram({ status, step }: Props) {
     ...arrows.map((arrow) => `${arrow.from} → ${arrow.to}: ${labelArrow(arrow)}`),
   ].join('. ');
   return (
-    <>
-      <div class="stage" ref={stage}>
-        <svg class="diagram" viewBox={viewBox} role="img" aria-label={description}>
-          {status.links.map(({ from, to, cut }) => {
-            const ends = findEnds([nodeName(from), nodeName(to)], 0);
-            return ends && from < to && <Wire key={`${from} ${to}`} ends={ends} isCut={cut} />;
-          })}
-          {boxes.map(({ name }) => {
-            const ends = name !== 'proxy' && findEnds(['proxy', name], 0);
-            return ends && <Wire key={name} ends={ends} isCut={false} />;
-          })}
-          {boxes.map((box) => (
-            <BoxShape key={box.name} box={box} marks={step.picture.marks} />
-          ))}
-          {/* All labels lie above all lines. */}
-          {[ArrowLine, ArrowLabel].map((Layer) =>
-            arrows.map((arrow) => {
-              const hasReply = step.arrows.some(
-                ({ from, to }) => from === arrow.to && to === arrow.from,
-              );
-              const ends = findEnds([arrow.from, arrow.to], hasReply ? -LANE_OFFSET : 0);
-              return (
-                ends && (
-                  <Layer
-                    key={`${arrow.from} ${arrow.to}`}
-                    arrow={arrow}
-                    ends={ends}
-                    hasReply={hasReply}
-                  />
-                )
-              );
-            }),
-          )}
-        </svg>
-      </div>
-      {step.picture.parts.includes('controls') && <Controls status={status} />}
-    </>
+    <div class="stage" ref={stage}>
+      <svg class="diagram" viewBox={viewBox} role="img" aria-label={description}>
+        {status.links.map(({ from, to, cut }) => {
+          const ends = findEnds([nodeName(from), nodeName(to)], 0);
+          return ends && from < to && <Wire key={`${from} ${to}`} ends={ends} isCut={cut} />;
+        })}
+        {boxes.map(({ name }) => {
+          const ends = name !== 'proxy' && findEnds(['proxy', name], 0);
+          return ends && <Wire key={name} ends={ends} isCut={false} />;
+        })}
+        {boxes.map((box) => (
+          <BoxShape key={box.name} box={box} marks={step.picture.marks} />
+        ))}
+        {/* All labels lie above all lines. */}
+        {[ArrowLine, ArrowLabel].map((Layer) =>
+          arrows.map((arrow) => {
+            const hasReply = step.arrows.some(
+              ({ from, to }) => from === arrow.to && to === arrow.from,
+            );
+            const ends = findEnds([arrow.from, arrow.to], hasReply ? -LANE_OFFSET : 0);
+            return (
+              ends && (
+                <Layer
+                  key={`${arrow.from} ${arrow.to}`}
+                  arrow={arrow}
+                  ends={ends}
+                  hasReply={hasReply}
+                />
+              )
+            );
+          }),
+        )}
+      </svg>
+    </div>
   );
 }
 
 function BoxShape({ box, marks }: { box: Box & Place; marks: Picture['marks'] }) {
-  const { name, kind, rows, x, y, height } = box;
+  const { name, kind, look, rows, x, y, height } = box;
   const isMarked = (row: string | null): boolean =>
     marks.some((mark) => [name, kind].includes(mark.box) && mark.row === row);
   return (
-    <g class={`box is-${kind}`} transform={`translate(${x} ${y - height / 2})`}>
+    <g
+      class={`box is-${kind} ${look?.classes ?? ''}`}
+      transform={`translate(${x} ${y - height / 2})`}
+    >
       {isMarked(null) && (
         <rect
           class="marked"
@@ -132,6 +141,14 @@ function BoxShape({ box, marks }: { box: Box & Place; marks: Picture['marks'] })
         />
       )}
       <rect class="outline" x={-BOX_WIDTH / 2} width={BOX_WIDTH} height={height} rx={10} />
+      {look && (
+        <>
+          <rect class="head" x={-BOX_WIDTH / 2} width={BOX_WIDTH} height={HEAD_HEIGHT} rx={10} />
+          <text class="icon" x={ICON_X} y={PADDING + ROW_HEIGHT / 2}>
+            {look.icon}
+          </text>
+        </>
+      )}
       {rows.map((row, index) => (
         <g
           key={index}
@@ -205,12 +222,12 @@ function Wire({ ends: [from, to], isCut }: { ends: Ends; isCut: boolean }) {
 
 type ArrowProps = { arrow: Arrow; ends: Ends; hasReply: boolean };
 
-function ArrowLine({ arrow: { sentMs, dueMs, isCut }, ends: [from, to] }: ArrowProps) {
+function ArrowLine({ arrow: { kind, sentMs, dueMs, isCut }, ends: [from, to] }: ArrowProps) {
   const progress = Math.max(0, (drawnMs.value - sentMs) / (dueMs - sentMs));
   const { x, y } = between(from, to, Math.min(progress, isCut ? CUT_FRACTION : 1));
   const degrees = (Math.atan2(to.y - from.y, to.x - from.x) * 180) / Math.PI;
   return (
-    <g class="arrow">
+    <g class={`arrow ${arrowClass(kind)}`}>
       <line x1={from.x} y1={from.y} x2={x} y2={y} />
       <path d="M3 0L-10 -6V6Z" transform={`translate(${x} ${y}) rotate(${degrees})`} />
     </g>

@@ -1,6 +1,8 @@
 /** Where the boxes and arrows of a diagram are, in the units of its SVG. It has room for three nodes. */
 import { between, perpendicular, type Point } from '../../cluster/ring/geometry.js';
 
+/** A picture uses its wide layout from this ratio of width to height on. */
+export const WIDE_ASPECT_MIN = 1.3;
 export const BOX_WIDTH = 144;
 export const ROW_HEIGHT = 23;
 export const PADDING = 5;

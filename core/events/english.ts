@@ -258,7 +258,7 @@ export const ENGLISH = {
     'all election timers expire in {ms} ms, unless the leader restarts them',
 
   // What the user has asked a running cluster to do.
-  'dashboard-action': 'dashboard: {Action}',
+  'dashboard-action': 'command from the dashboard: {Action}',
   'dashboard-action-failed': 'dashboard: {Action} failed: {detail}',
   'request-via-proxy': '{type} {key} through the proxy',
   'request-at-node': '{type} {key} at #{node}',

@@ -42,7 +42,7 @@ const FACTS: Readonly<Record<string, string>> = {
   'happy-path first-read': 'proxy → bob: read x',
   'happy-path second-read': 'proxy → cy: read x',
   'happy-path third-read': 'proxy → bob: read x',
-  'follower-off cy-killed': 'Cy: unhealthy',
+  'follower-off cy-killed': 'Cy: unreachable',
   'follower-off second-read': 'proxy → bob: read x',
   'follower-off cy-back': 'Cy: healthy',
   'follower-off cy-reads': 'proxy → cy: read z',

@@ -82,7 +82,7 @@ async function seesFailures(
   await event(`${first} does not answer the proxy`);
   await event(`${second} is leader in term`);
   await page.getByText(`${first} → ${second}`).waitFor();
-  await page.getByText('one more failure stops writes').waitFor();
+  await page.getByText('no majority if one more fails').waitFor();
 
   await etcd.member(placeOf(second)).kill();
   await event('knows no leader');

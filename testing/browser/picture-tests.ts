@@ -78,7 +78,7 @@ async function showDuties(watched: WatchedPage): Promise<void> {
   await page.locator('.queue .waiting').first().waitFor();
   await watched.row(follower).click();
   await watched.press('start');
-  await page.getByText(/last time: held [1-9]/).waitFor();
+  await page.getByText(/last wait: .* \([1-9]/).waitFor();
   await page.getByText('0 waiting').waitFor();
   await page.locator(LEADER_WITH_WRITES).waitFor();
   await expectReadable(watched);

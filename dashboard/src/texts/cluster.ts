@@ -11,9 +11,9 @@ export const CLUSTER_TEXTS = {
   'state unknown': ['estado desconocido', 'état inconnu'],
   '{up} of {all} healthy': ['disponibles: {up} de {all}', 'disponibles : {up} sur {all}'],
   'no writes possible': ['no se puede escribir', 'écriture impossible'],
-  'one more failure stops writes': [
-    'un fallo más detiene las escrituras',
-    'une panne de plus arrête les écritures',
+  'no majority if one more fails': [
+    'si cae otro, no habrá mayoría',
+    'pas de majorité si un autre tombe',
   ],
   'one node may fail': ['puede fallar un nodo', 'un nœud peut tomber'],
   '{count} nodes may fail': ['pueden fallar {count} nodos', '{count} nœuds peuvent tomber'],
@@ -240,13 +240,13 @@ export const CLUSTER_TEXTS = {
   suspected: ['sospechoso', 'suspect'],
   stalled: ['atascado', 'bloqué'],
   'reads, in turn': ['lecturas, por turnos', 'lectures, à tour de rôle'],
-  'holds requests in an election': [
+  'holds requests during elections': [
     'retiene peticiones en elecciones',
     'se remplit pendant une élection',
   ],
-  'last time: held {count} for {time}': [
-    'última vez: {count} durante {time}',
-    'dernière : {count} pendant {time}',
+  'last wait: {time} ({count} queued)': [
+    'última espera: {time} ({count} pet.)',
+    '{count} req. : {time} d’attente',
   ],
   clients: ['clientes', 'clients'],
   Events: ['Sucesos', 'Événements'],
@@ -268,6 +268,10 @@ export const CLUSTER_TEXTS = {
   cut: ['cortado', 'coupé'],
   connected: ['conectado', 'connecté'],
   'not connected': ['sin conexión', 'non connecté'],
+  'Colour: term. Filled: committed. Skipped numbers: internal entries. ?: unknown.': [
+    'Color: mandato. Con relleno: confirmada. Números omitidos: entradas internas. ?: se desconoce.',
+    'Couleur : mandat. Case pleine : validée. Numéros sautés : entrées internes. ? : inconnu.',
+  ],
   'The newest writes in each log': [
     'Las últimas escrituras de cada registro',
     'Les dernières écritures de chaque journal',

@@ -103,7 +103,10 @@ export const EVENT_TEXTS = checkTranslations({
   ],
   'transfer-from-leader': ['su líder le cede el liderazgo', 'son leader lui passe la main'],
   'transfer-from': ['#{node} le cede el liderazgo', '#{node} lui passe la main'],
-  'pre-vote-won': ['tendría el voto de {voters}', 'il aurait le vote de {voters}'],
+  'pre-vote-won': [
+    'podría contar con el voto de {voters}',
+    'il pourrait compter sur la voix de {voters}',
+  ],
   'no-campaign': ['no se presenta: {Reason}', 'ne se présente pas : {Reason}'],
   'installing-snapshot': [
     'una instantánea va a sustituir a su registro',
@@ -359,7 +362,7 @@ export const EVENT_TEXTS = checkTranslations({
   ],
 
   // What the user has asked a running cluster to do.
-  'dashboard-action': ['panel: {Action}', 'tableau de bord : {Action}'],
+  'dashboard-action': ['orden desde el panel: {Action}', 'commande du tableau de bord : {Action}'],
   'dashboard-action-failed': [
     'panel: {Action} ha fallado: {detail}',
     'tableau de bord : {Action} a échoué : {detail}',

@@ -13,7 +13,7 @@ export const LESSON_TEXTS = {
   recording: ['grabación', 'enregistrement'],
   'in front of etcd': ['delante de etcd', 'devant etcd'],
   views: ['vistas', 'vues'],
-  present: ['presentar', 'présenter'],
+  present: ['proyectar', 'projeter'],
   'end presentation': ['terminar la presentación', 'terminer la présentation'],
   help: ['ayuda', 'aide'],
   source: ['origen', 'source'],
@@ -53,7 +53,7 @@ export const LESSON_TEXTS = {
   'no vote yet': ['aún sin votar', 'n’a pas voté'],
   'election?': ['¿elección?', 'élection ?'],
   '{name}: healthy': ['{name}: disponible', '{name} : disponible'],
-  '{name}: unhealthy': ['{name}: no disponible', '{name} : indisponible'],
+  '{name}: unreachable': ['{name}: inaccesible', '{name} : injoignable'],
   'not found': ['no existe', 'introuvable'],
   report: ['informe', 'rapport'],
   'could I win?': ['¿ganaría?', 'puis-je gagner ?'],
@@ -61,7 +61,7 @@ export const LESSON_TEXTS = {
   'vote for me': ['vota por mí', 'vote pour moi'],
   'my vote': ['mi voto', 'mon vote'],
   'a copy': ['una copia', 'une copie'],
-  'I have it': ['la tengo', 'je l’ai'],
+  'I have it': ['la tengo', 'bien reçu'],
   check: ['consulta', 'question'],
   checked: ['respuesta', 'réponse'],
   'Write a new x': ['Cambiar x', 'Modifier x'],
@@ -77,27 +77,27 @@ export const LESSON_TEXTS = {
   'What you have learned': ['Lo que ha aprendido', 'Ce qu’il faut retenir'],
   'One leader puts all writes in order, in a log.': [
     'Un único líder ordena todas las escrituras en un registro.',
-    'Un seul leader ordonne toutes les écritures dans un journal.',
+    'Un seul leader fixe l’ordre des écritures dans un journal.',
   ],
   'Followers copy the log. A write is committed when a majority has it.': [
     'Los seguidores lo copian. Una escritura se confirma cuando la tiene la mayoría.',
-    'Les suiveurs le recopient. Une écriture est validée dès qu’une majorité l’a enregistrée.',
+    'Les suiveurs recopient ce journal. Une écriture est validée dès qu’une majorité l’a enregistrée.',
   ],
   'If the leader fails, a majority elects another. Random timeouts make ties rare.': [
     'Si el líder falla, la mayoría elige a otro. Con plazos aleatorios, rara vez hay empate.',
     'Si le leader tombe, la majorité en élit un autre. Grâce aux délais aléatoires, les égalités sont rares.',
   ],
-  'The proxy finds the leader, spreads the reads, and holds requests in an election.': [
+  'The proxy finds the leader, spreads the reads, and holds requests during elections.': [
     'El proxy localiza al líder, reparte las lecturas y retiene las peticiones durante una elección.',
     'Le proxy trouve le leader, répartit les lectures et fait patienter les requêtes pendant une élection.',
   ],
-  'Go on in a terminal, in Relevo’s folder': [
+  'Continue in a terminal, in Relevo’s folder': [
     'Para seguir, abra una terminal en la carpeta de Relevo',
     'Pour continuer, ouvrez un terminal dans le dossier de Relevo',
   ],
-  'Start a real cluster, with its dashboard:': [
-    'Arranque un clúster real, con su panel:',
-    'Lancez un vrai cluster et son tableau de bord :',
+  'Start a real cluster (a group of nodes), with its dashboard:': [
+    'Arranque un clúster (grupo de nodos) real, con su panel:',
+    'Lancez un vrai cluster (groupe de nœuds) et son tableau de bord :',
   ],
   'Write Raft’s rules yourself, in the exercises:': [
     'Programe las reglas de Raft en los ejercicios:',
@@ -242,8 +242,8 @@ export const LESSON_TEXTS = {
     'vous êtes dans le simulateur ; vos actions ne touchent pas le cluster réel',
   ],
   'This is a replay of the past. To act on the cluster, press “live” below.': [
-    'Esto es una repetición del pasado. Para actuar en el clúster, pulse «en directo» abajo.',
-    'Ceci est une rediffusion du passé. Pour agir sur le cluster, appuyez sur « en direct » en bas.',
+    'Esto es una repetición. Para actuar en el clúster, pulse «en directo» abajo.',
+    'Ceci est une rediffusion. Pour agir sur le cluster, appuyez sur « en direct » en bas.',
   ],
   'no Raft message is in flight to this node': [
     'no hay ningún mensaje de Raft en camino a este nodo',

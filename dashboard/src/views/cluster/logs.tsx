@@ -125,6 +125,11 @@ export function Logs() {
           })}
         </tbody>
       </table>
+      {!isDetailed.value && (
+        <small class="quiet">
+          {t('Colour: term. Filled: committed. Skipped numbers: internal entries. ?: unknown.')}
+        </small>
+      )}
     </div>
   );
 }

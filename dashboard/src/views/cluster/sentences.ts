@@ -58,7 +58,7 @@ export function summariseHealth(status: ClusterStatus): {
   const { voters, votersCounted, failuresTolerated: count } = health;
   const summary = t('{up} of {all} healthy', { up: votersCounted, all: voters });
   const severity = members.some(({ problem }) => problem !== '') ? 'warning' : 'good';
-  if (count === 0) return { severity, summary, detail: t('one more failure stops writes') };
+  if (count === 0) return { severity, summary, detail: t('no majority if one more fails') };
   const detail = count === 1 ? t('one node may fail') : t('{count} nodes may fail', { count });
   return { severity, summary, detail };
 }

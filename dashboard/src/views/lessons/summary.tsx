@@ -9,7 +9,7 @@ const POINTS: readonly (readonly [symbol: string, text: Text])[] = [
     roleIcon('candidate'),
     'If the leader fails, a majority elects another. Random timeouts make ties rare.',
   ],
-  ['⇄', 'The proxy finds the leader, spreads the reads, and holds requests in an election.'],
+  ['⇄', 'The proxy finds the leader, spreads the reads, and holds requests during elections.'],
 ];
 
 export function Summary() {
@@ -23,9 +23,9 @@ export function Summary() {
           </li>
         ))}
       </ul>
-      <h2>{t('Go on in a terminal, in Relevo’s folder')}</h2>
+      <h2>{t('Continue in a terminal, in Relevo’s folder')}</h2>
       <p class="card">
-        {t('Start a real cluster, with its dashboard:')} <code>npm start</code>
+        {t('Start a real cluster (a group of nodes), with its dashboard:')} <code>npm start</code>
       </p>
       <p class="card">
         {t('Write Raft’s rules yourself, in the exercises:')}{' '}

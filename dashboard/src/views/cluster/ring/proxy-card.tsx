@@ -33,6 +33,7 @@ const HEALTH_LABELS: Readonly<Record<string, HealthLabel>> = {
   silent: ['silent', 'bad'],
   suspected: ['suspected', 'warning'],
   stalled: ['stalled', 'warning'],
+  'leader-silent': ['no leader', 'warning'],
   'no-leader': ['no leader', 'warning'],
 };
 
@@ -227,8 +228,8 @@ function Queue({ proxy: { up, queued, lastHold }, top }: { proxy: ProxyStatus; t
       ))}
       <text class={`hold start ${outlined > 0 ? 'warning' : ''}`} x={PADDING} y={67}>
         {hold === undefined
-          ? t('holds requests in an election')
-          : t('last time: held {count} for {time}', {
+          ? t('holds requests during elections')
+          : t('last wait: {time} ({count} queued)', {
               count: formatCount(hold.requests),
               time: formatMs(hold.durationMs),
             })}

@@ -98,7 +98,7 @@ export function describeProxy(
     const isHealthy = proxy?.routes.find((route) => route.node === node)?.health === 'healthy';
     rows.push({
       kind: 'health',
-      text: t(isHealthy ? '{name}: healthy' : '{name}: unhealthy', { name: properName(node) }),
+      text: t(isHealthy ? '{name}: healthy' : '{name}: unreachable', { name: properName(node) }),
       tone: isHealthy ? 'good' : 'bad',
     });
   }

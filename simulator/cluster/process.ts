@@ -180,6 +180,11 @@ export abstract class Process {
     return this.world.now * this.clockRate + this.clockOffset;
   }
 
+  /** The same clock, which also stands still if it is read while the host sleeps. */
+  get awakeMs(): number {
+    return this.asleepAt ?? this.clock;
+  }
+
   start(): void {
     if (this.state !== 'down') return;
     this.state = 'up';

@@ -17,6 +17,8 @@ export class Host extends Process implements Platform, Transport {
   connections = 0;
   /** It is false if the clock is wrong, or from the first pause on. */
   isPunctual: boolean;
+  /** A login fails if the password is set while it is checked. */
+  wasLoginRefused = false;
   /** Runs after each turn of the program. */
   afterTurn = (): void => undefined;
   /** Runs when the program is about to learn that it must log in again. */
@@ -142,6 +144,7 @@ export class Host extends Process implements Platform, Transport {
 
   #receive(stream: number, replies: readonly Reply[]): void {
     if (replies.some(({ code }) => code === 'login-expired')) this.onLoginEnded();
+    if (replies.some(({ code }) => code === 'login-failed')) this.wasLoginRefused = true;
     this.links.get(stream)?.replies(replies);
   }
 

@@ -127,7 +127,8 @@ export class Owners {
   #mayRunWithoutLock({ program, lock }: Job): boolean {
     if (this.#evicted.has(lock.key) || !program.host.isPunctual) return true;
     // A job that cleans up has had its signal. It keeps the lock, unless `close` gives up or a fault ends the lease.
-    const mayExpire = program.phase === 'closed' || !this.world.isFaultless;
+    const hadFault = !this.world.isFaultless || program.host.wasLoginRefused;
+    const mayExpire = program.phase === 'closed' || hadFault;
     return lock.signal.aborted && mayExpire && this.#expired.has(lock.key);
   }
 
@@ -156,12 +157,20 @@ export class Owners {
     if (hasLease && !world.isFaultless) return;
 
     const limitMs = NOTICE_MS_MAX + (world.isFaultless ? 0 : 1_000 * TTL_SECONDS);
+    this.#expectNotice(job, program.host.awakeMs + limitMs);
+  }
+
+  /** The time in which a host sleeps does not count, because it does not count for the timers of Node.js either. */
+  #expectNotice(job: Job, byAwakeMs: number): void {
+    const { program, lock } = job;
+    const { host } = program;
     const check = (): void => {
-      const knows = lock.signal.aborted || !this.#running.has(job);
-      program.check('an owner learns of its loss', knows, lock.key);
+      if (lock.signal.aborted || !this.#running.has(job)) return;
+      program.check('an owner learns of its loss', host.awakeMs < byAwakeMs, lock.key);
+      this.#expectNotice(job, byAwakeMs);
     };
     // The second step lets a paused program handle its overdue timers first.
-    program.host.startTimer(limitMs, () => program.host.spawn(10, check)).unref();
+    host.startTimer(byAwakeMs - host.awakeMs, () => host.spawn(10, check)).unref();
   }
 
   #exists(key: string): boolean {

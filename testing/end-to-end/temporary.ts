@@ -91,6 +91,7 @@ export async function startCluster(cluster: Cluster, options: TemporaryOptions):
   await cluster.startAll();
   await cluster.waitUntilReady();
   if (options.hasInitialLeader !== false) await awaitFirstLeader(cluster);
+  if (cluster.proxies.length > 0) await untilRecorded(cluster);
 }
 
 /** Kills the processes, which is faster than a clean stop, and removes their files. */
@@ -166,7 +167,10 @@ export async function followersOf(cluster: Cluster): Promise<readonly string[]> 
   return cluster.nodes.map((node) => node.name).filter((name) => name !== leader);
 }
 
-/** Waits until the log names the data directory of each node. Only then is a wiped disk noticed. */
+/**
+ * Waits until the log has the name and the data directory of each node, which is a moment after the cluster is ready.
+ * Only then is a wiped disk noticed, and only then do messages name a dead node.
+ */
 export function untilRecorded(cluster: Cluster): Promise<void> {
   return until('all members are recorded', async () => {
     const { members } = await cluster.admin.members(10_000);

@@ -5,7 +5,7 @@ import { logIndex, term } from '#core/raft/index.js';
 import { encodeEntries } from '#core/storage/index.js';
 import { lineFile } from '#core/storage/snapshot/line-file.js';
 import { waitForEqualFiles, type Cluster, type ClusterNode } from '#tools/cluster/index.js';
-import { ONE_NODE, ownCluster, until, untilRecorded } from '../fixture.js';
+import { ONE_NODE, ownCluster, until } from '../fixture.js';
 import { logOf, pageOf, wipe } from '../processes.js';
 
 const PATIENT = { electionTimeout: '1500-3000ms', environment: { QUIET_SNAPSHOT: '300ms' } };
@@ -46,7 +46,6 @@ describe('after a bug', () => {
     const { cluster, connect, relevo } = await ownCluster(PATIENT);
     const client = await connect();
     await client.put('key', 'right');
-    await untilRecorded(cluster);
     await waitForEqualFiles(cluster.nodes, ['key'], 45_000);
     const cy = cluster.node('cy');
     await cluster.stop('cy');

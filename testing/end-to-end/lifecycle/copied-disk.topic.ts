@@ -10,7 +10,6 @@ import {
   spawnRelevo,
   until,
   untilLive,
-  untilRecorded,
   type Fixture,
 } from '../fixture.js';
 import { changeSettings, logOf, wipe } from '../processes.js';
@@ -55,7 +54,6 @@ describe('copied disks', () => {
     const { cluster, connect } = await ownCluster({});
     const client = await connect();
     await client.put('key', 'original');
-    await untilRecorded(cluster);
     const addresses = async () =>
       (await cluster.admin.members(10_000)).members.map(({ address }) => address);
     const before = await addresses();
@@ -95,7 +93,6 @@ describe('copied disks', () => {
       await Promise.all(numbered(prefix, count).map((key) => client.put(key, 'x')));
       await client.close();
     };
-    await untilRecorded(cluster);
     await copyDisk(cluster, 'bob', `${bob.dataDirectory}.copy`);
     await cluster.stop('cy');
     // A node replays so many entries in several steps.

@@ -1,6 +1,6 @@
 /** Processes that must refuse to start, and nodes that the others must refuse. Each must say why, and what to do. */
 import { describeRejoin, rejoin } from '#tools/cluster/rejoin.js';
-import { ONE_NODE, ownCluster, until, untilLive, untilRecorded, type Fixture } from '../fixture.js';
+import { ONE_NODE, ownCluster, until, untilLive, type Fixture } from '../fixture.js';
 import { logOf, wipe } from '../processes.js';
 import { runService, type Environment } from '../service.js';
 
@@ -50,7 +50,6 @@ async function clusterWithWipedDisk(): Promise<Fixture> {
   const fixture = await ownCluster({});
   const { cluster, connect } = fixture;
   await (await connect()).put('kept', 'yes');
-  await untilRecorded(cluster);
   await cluster.stop('cy');
   wipe(cluster.node('cy'));
   return fixture;

@@ -273,7 +273,7 @@ module.exports = {
       severity: 'error',
       from: {
         path: '^(core|runtime|services|tools|dashboard/(server|src)|deploy)/',
-        pathNot: `${TEST}|^tools/(build|package)/`,
+        pathNot: `${TEST}|^tools/(build|manual|package)/`,
       },
       to: {
         dependencyTypes: ['npm-dev'],

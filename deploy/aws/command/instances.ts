@@ -1,12 +1,11 @@
 /** Starts and launches the instances of a plan. Nothing here terminates one. */
 import type { Cluster } from './cluster.js';
 import type { Host } from './plan.js';
-import { explainSsh } from './ssh-failure.js';
+import { BOOT_MS_MAX, explainSsh } from './ssh-failure.js';
 import { Failure, STILL_COSTS, until, waitFor } from './terminal.js';
 
 const AGAIN = 'The instances are still changing their state. Run the same command again.';
 const SSH_MINUTES_MAX = 5;
-/** Most instances have booted after this time. */
 const SSH_ADVICE_MS = 30_000;
 
 /**
@@ -46,7 +45,7 @@ export async function launchHosts(cluster: Cluster, hosts: readonly Host[]): Pro
     console.log(`Launched ${host.name}: ${id}, ${address}`);
   }
   if (hosts.length === 0) return;
-  console.log('Waiting for ssh ...');
+  console.log('Waiting for the instances to boot, which can take two minutes ...');
   await waitForHosts(cluster, hosts);
 }
 
@@ -65,21 +64,24 @@ async function waitForHosts(cluster: Cluster, hosts: readonly Host[]): Promise<v
     return hosts.every(runs);
   });
   await waitFor('EC2 to start the instances', started);
-  await waitFor('ssh', waitForSsh(cluster));
+  await waitFor('the instances to boot and answer ssh', waitForSsh(cluster));
 }
 
-/** A blocked port looks like a slow boot. So this names the likely cause early, but continues to wait. */
+/** A blocked port looks like a slow boot. So this names both early, and advises again when no boot explains it. */
 async function waitForSsh(cluster: Cluster): Promise<void> {
-  let adviceAt = performance.now() + SSH_ADVICE_MS;
+  const startedAt = performance.now();
+  let nextAdviceMs = SSH_ADVICE_MS;
   let complaint = '';
   const allAnswer = async (): Promise<boolean> => {
     const { failures, othersAnswer } = await cluster.trySsh();
     if (failures.length === 0) return true;
-    complaint = explainSsh(failures, othersAnswer, cluster.plan);
-    if (performance.now() >= adviceAt) {
-      adviceAt = Infinity;
+
+    const waitedMs = performance.now() - startedAt;
+    complaint = explainSsh(failures, othersAnswer, cluster.plan, waitedMs);
+    if (waitedMs >= nextAdviceMs) {
+      nextAdviceMs = waitedMs < BOOT_MS_MAX ? BOOT_MS_MAX : Infinity;
       console.error(
-        `${complaint}\nIt may also be a slow boot, so this waits up to ${SSH_MINUTES_MAX} minutes. Ctrl+C is safe.\n${STILL_COSTS}`,
+        `${complaint}\nThis command waits up to ${SSH_MINUTES_MAX} minutes in all. Ctrl+C is safe.\n${STILL_COSTS}`,
       );
     }
     return false;

@@ -1,6 +1,7 @@
 import { explainSsh } from './ssh-failure.js';
 
 const TIMEOUT = 'ssh: connect to host 203.0.113.11 port 22: Connection timed out';
+const REFUSED = 'ssh: connect to host 203.0.113.11 port 22: Connection refused';
 const DENIED = 'ubuntu@203.0.113.11: Permission denied (publickey).';
 
 test.each([
@@ -22,13 +23,31 @@ test.each([
     /Reboot.*-- up$/,
   ],
 ])('if %s, the error of ssh is followed by the next step', (_, error, othersAnswer, plan, step) => {
-  const text = explainSsh([{ name: 'ada', error: `${error}\r\n` }], othersAnswer, {
-    hasServed: true,
-    ...plan,
-  });
+  const text = explainSsh(
+    [{ name: 'ada', error: `${error}\r\n` }],
+    othersAnswer,
+    {
+      hasServed: true,
+      ...plan,
+    },
+    120_000,
+  );
   expect(text.split('\n').slice(0, 3)).toEqual([
     'ssh does not reach ada:',
     `  ${error}`,
     expect.stringMatching(step),
   ]);
+});
+
+describe.each([undefined, 30_000, 119_999])('after a wait of %s ms', (waitedMs) => {
+  test.each([
+    [TIMEOUT, false],
+    [DENIED, false],
+    [REFUSED, false],
+    [REFUSED, true],
+  ])('the boot is the first cause of "%s" (others answer: %s)', (error, othersAnswer) => {
+    const text = explainSsh([{ name: 'ada', error }], othersAnswer, { hasServed: true }, waitedMs);
+    expect(text.split('\n')[2]).toMatch(/^That is normal while an instance boots/);
+    expect(text).not.toMatch(/terminate/i);
+  });
 });

@@ -8,23 +8,32 @@ export interface SshFailure {
   readonly error: string;
 }
 
-/** Returns the error of ssh, its likely cause and the next step. `othersAnswer`: ssh reaches another host. */
+/** Until an instance has booted, it drops or refuses connections, or does not know the key yet. */
+export const BOOT_MS_MAX = 120_000;
+
+/**
+ * Returns the error of ssh, its likely cause and the next step. `othersAnswer`: ssh reaches another host.
+ * Only a long wait rules out a boot. Before that, the text names the boot first, and never advises to terminate.
+ */
 export function explainSsh(
   failures: readonly SshFailure[],
   othersAnswer: boolean,
   plan: Pick<Plan, 'from' | 'hasServed'>,
+  waitedMs = 0,
 ): string {
   const error = failures[0]?.error.trim() ?? '';
-  return `ssh does not reach ${namesOf(failures)}:\n  ${error}\n${findCause(error, othersAnswer, plan)}`;
+  const symptom = `ssh does not reach ${namesOf(failures)}:\n  ${error}`;
+  const cause = findCause(error, othersAnswer, plan);
+
+  if (waitedMs < BOOT_MS_MAX)
+    return `${symptom}\nThat is normal while an instance boots, which can take two minutes. Only if it lasts longer:\n${cause.replaceAll(/^/gm, '  ')}`;
+  if (!othersAnswer) return `${symptom}\n${cause}`;
+  return `${symptom}\n${cause} Or terminate it there, and run: ${COMMAND} ${plan.hasServed ? 'replace' : 'up'}`;
 }
 
-function findCause(
-  error: string,
-  othersAnswer: boolean,
-  { from, hasServed }: Pick<Plan, 'from' | 'hasServed'>,
-): string {
+function findCause(error: string, othersAnswer: boolean, { from }: Pick<Plan, 'from'>): string {
   if (othersAnswer)
-    return `Other hosts answer, so your network works. Reboot the instance in the EC2 console, or terminate it there and run: ${COMMAND} ${hasServed ? 'replace' : 'up'}`;
+    return 'Other hosts answer, so your network works. Reboot the instance in the EC2 console.';
   if (error.includes('(publickey'))
     return "The network works, but the login fails. The file ssh-key in the cluster's folder in ~/.relevo/aws must be the original one, with the mode 600.";
   const blocked =

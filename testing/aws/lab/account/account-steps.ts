@@ -10,7 +10,7 @@ import { blockedPort } from './ssh-steps.js';
 /** Interrupts `up` when it has launched the instances. Returns its output. */
 async function launch(account: Account, options = ''): Promise<string> {
   const up = account.start(`up --yes ${options}`);
-  await up.shows(/Waiting for ssh/);
+  await up.shows(/Waiting for the instances to boot/);
   up.interrupt();
   await up.ended();
   return up.text;

@@ -42,6 +42,8 @@ export interface Rules {
   /** What checkip.amazonaws.com answers. */
   readonly ownAddress: string;
   readonly bootsHosts: boolean;
+  /** How long a host refuses ssh after its start. */
+  readonly bootMs: number;
 }
 
 const USUAL_RULES: Rules = {
@@ -49,6 +51,7 @@ const USUAL_RULES: Rules = {
   plan: 'PAID',
   ownAddress: '198.51.100.7',
   bootsHosts: true,
+  bootMs: 0,
 };
 
 /** An instance of moto that is not terminated. */
@@ -166,7 +169,16 @@ export class Account {
       const name = `ip-${address.replaceAll('.', '-')}`;
       if (host === undefined) this.#hosts.set(id, await this.site.launch(name, address, publicKey));
       else await host.start();
+      if (this.#rules.bootMs > 0) await this.#refuseSsh(address, this.#rules.bootMs);
       await this.site.publish(publicAddress, address);
     }
+  }
+
+  /** Returns at once. The kernel ends the refusal, so the boots of several hosts overlap. */
+  async #refuseSsh(address: string, durationMs: number): Promise<void> {
+    const hosts = `set hosts { type ipv4_addr; flags timeout; elements = { ${address} timeout ${durationMs}ms }; }`;
+    const rule = 'ip daddr @hosts tcp dport 22 reject with tcp reset;';
+    const table = `table ip booting { ${hosts}; chain out { type filter hook output priority 0; ${rule} }; }`;
+    await must('ip', ['netns', 'exec', this.site.host('laptop').settings.card.space, 'nft', table]);
   }
 }

@@ -98,13 +98,16 @@ async function expectAllKeys(account: Account): Promise<string> {
 const firstTry: Step<Account> = {
   name: 'first-try',
   shows:
-    'the commands of the README show what they promise, on the free plan with room for only four instances',
+    'the commands of the README show what they promise, in a slow cloud, on the free plan with room for only four instances',
   async run(account) {
-    await account.setRules({ plan: 'FREE', quota: 8 });
+    await account.setRules({ plan: 'FREE', quota: 8, bootMs: 45_000 });
     const pages = new Pages();
     const terminal = account.type(pages.take('command'));
     await terminal.shows(/no client[^]*Launch them\?/);
     terminal.answer('y');
+    const [boot] = await terminal.shows(/Waiting for the instances to boot[^]*?Installed /);
+    assert.match(boot, /ssh does not reach .*\n.*\nThat is normal while an instance boots/);
+    assert.doesNotMatch(boot, /terminate/);
     await terminal.shows(/its instances \(3\) and their data\?/);
     terminal.answer('y');
     const shown = expectDemonstration(await terminal.succeeded());

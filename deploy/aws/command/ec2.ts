@@ -215,7 +215,10 @@ export class Ec2 {
       return instances.length === 0;
     };
     const complaint = `Some instances have not ended yet. Run again: ${COMMAND} down`;
-    await waitFor('the instances to end', until(15, complaint, terminateAll));
+    await waitFor(
+      'EC2 to end the instances, which can take minutes',
+      until(15, complaint, terminateAll),
+    );
     // An instance that was launched a moment ago may be listed only now. The security group cannot go while it exists.
     await this.#stack.delete(terminateAll);
   }

@@ -1,5 +1,5 @@
 import { phrase, type Phrase } from '#core/events/phrase.js';
-import { tellFailover } from './failover-story.js';
+import { tellFailover, tellNoFailover } from './failover-story.js';
 
 const NAMES = new Map(['ada', 'bob', 'cy'].map((name, at) => [at + 1, name]));
 const of = (host: string, ...phrases: Phrase[]) => phrases.map((each) => ({ host, phrase: each }));
@@ -98,4 +98,8 @@ test('it is a handover only if a transfer has begun the election that was won', 
 
 test('without a winner there is no story', () => {
   expect(tellFailover('ada', of('cy', notices(140)), NAMES)).toBeNull();
+});
+
+test('without a failover it says so, and that the leader is lost anyway', () => {
+  expect(tellNoFailover('ada')).toMatch(/^There was no failover[^]*ends ada anyway.*-- replace$/);
 });

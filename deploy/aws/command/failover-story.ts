@@ -1,5 +1,6 @@
 /** Tells a change of the leader in about ten lines, from the events of the nodes and the proxies. */
 import { named, toEnglish, type Code, type Names, type Phrase } from '#core/events/phrase.js';
+import { COMMAND } from './terminal.js';
 
 /** An event of a node or a proxy, with the name of its host. */
 export interface HostEvent {
@@ -38,6 +39,14 @@ export function tellFailover(
     ),
     ...(write ? explainWrite(write, won.host) : ['The events show no write that had to wait.']),
   ];
+}
+
+/** For a wait that has ended before another node leads. EC2 has already accepted the termination. */
+export function tellNoFailover(oldLeader: string): string {
+  return (
+    'There was no failover yet, so the client has not tested one.\n' +
+    `EC2 ends ${oldLeader} anyway. See \`${COMMAND} status\`. Before you try again, run: ${COMMAND} replace`
+  );
 }
 
 /** Returns only the steps that led to `won`. Each of them answers the one before it. */

@@ -20,7 +20,7 @@ export async function startHosts(cluster: Cluster): Promise<Host[]> {
     const all = await cluster.refresh();
     return all.every(({ state }) => state !== 'shutting-down' && state !== 'stopping') && all;
   });
-  const instances = await waitFor('instances that are shutting down', settled);
+  const instances = await waitFor('EC2 to end or stop instances, which can take minutes', settled);
   const stopped = instances.filter(({ state }) => state === 'stopped').map(({ id }) => id);
   if (stopped.length > 0) {
     console.log(`Starting ${stopped.length} stopped instances ...`);

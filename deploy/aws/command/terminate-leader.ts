@@ -8,8 +8,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import type { Cluster } from './cluster.js';
 import { readEvents } from './events.js';
-import { tellFailover } from './failover-story.js';
-import { COMMAND, Failure, until } from './terminal.js';
+import { tellFailover, tellNoFailover } from './failover-story.js';
+import { nodesOf } from './plan.js';
+import { COMMAND, Failure, until, waitFor } from './terminal.js';
 
 /**
  * The probe ends, and checks its writes, when its input does. So it also ends with this program.
@@ -33,9 +34,13 @@ interface Options {
   readonly orderly?: true;
 }
 
-/** Returns the exit status of the probe: 0 if no write failed, was lost, or was applied twice. */
+/**
+ * Returns the exit status of the probe: 0 if no write failed, was lost, or was applied twice.
+ * Rejects with a `Failure` if it has seen no failover.
+ */
 export async function terminateLeader(cluster: Cluster, options: Options): Promise<number> {
   cluster.requireFinished();
+  refuseEndingNode(cluster);
   await cluster.requireRoot();
   const { status } = await cluster.run(cluster.client, 'relevo cluster');
   if (!HAS_SPARE_NODE.includes(status)) {
@@ -45,7 +50,9 @@ export async function terminateLeader(cluster: Cluster, options: Options): Promi
   }
   const probe = await startProbe(cluster);
   const { leader, since } = await failOver(cluster, options).catch(async (error: unknown) => {
-    console.log((await probe.stop()).report);
+    // Without a failover, the probe's "OK" proves nothing.
+    const verdict = await probe.stop();
+    if (verdict.status !== 0) console.log(verdict.report);
     throw error;
   });
   const verdict = await probe.stop();
@@ -53,6 +60,17 @@ export async function terminateLeader(cluster: Cluster, options: Options): Promi
   console.log(`\nWhat the client saw:\n${verdict.report}`);
   console.log(`\n${leader} stays terminated until you run: ${COMMAND} replace`);
   return verdict.status;
+}
+
+/** Such a node may still look healthy, and the loss of one more could end the majority. */
+function refuseEndingNode(cluster: Cluster): void {
+  const ending = nodesOf(cluster.plan).find(
+    (node) => cluster.instanceOf(node)?.state === 'shutting-down',
+  );
+  if (ending === undefined) return;
+  throw new Failure(
+    `The cluster cannot lose a node now, because EC2 is still ending ${ending.name}. Wait for that, or run: ${COMMAND} replace`,
+  );
 }
 
 /** Resolves when the probe has written for a while. `stop` returns its exit status, and its text for the user. */
@@ -94,19 +112,35 @@ async function failOver(cluster: Cluster, options: Options) {
     if (!signal.aborted) throw error;
     throw new Failure(`Interrupted. To see whether ${leader} still runs: ${COMMAND} status`);
   });
-  console.log('Waiting for a new leader. Ctrl+C stops the client, and shows the result.');
+
+  console.log(
+    `EC2 needs time to end an instance, sometimes minutes. Until then, ${leader} still leads, and the client writes.`,
+  );
+  await waitFor(
+    `a new leader after the end of ${leader}`,
+    waitForSuccessor(cluster, leader, signal),
+  );
+  await sleepUnlessAborted(WRITING_MS, signal);
+  return { leader, since };
+}
+
+/** Rejects with a `Failure` if no other node leads after five minutes, or when `signal` aborts. */
+async function waitForSuccessor(
+  cluster: Cluster,
+  leader: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const hasSuccessor = async () => ![null, leader].includes(await findLeader(cluster));
   try {
-    await until(
-      5,
-      NO_LEADER,
-      async () => signal.aborted || ![null, leader].includes(await findLeader(cluster)),
-    );
+    await until(5, tellNoFailover(leader), async () => signal.aborted || (await hasSuccessor()));
   } catch (error) {
     // Ctrl+C also ends ssh.
     if (!signal.aborted) throw error;
   }
-  await sleepUnlessAborted(WRITING_MS, signal);
-  return { leader, since };
+
+  // The failover may have come between the last poll and Ctrl+C.
+  if (signal.aborted && !(await hasSuccessor()))
+    throw new Failure(`\nInterrupted. ${tellNoFailover(leader)}`);
 }
 
 async function terminate(cluster: Cluster, leader: string, { orderly }: Options): Promise<void> {

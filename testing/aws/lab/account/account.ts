@@ -44,6 +44,8 @@ export interface Rules {
   readonly bootsHosts: boolean;
   /** How long a host refuses ssh after its start. */
   readonly bootMs: number;
+  /** How long a host lives after the call that terminates it. A new value also applies to earlier calls. */
+  readonly terminationMs: number;
 }
 
 const USUAL_RULES: Rules = {
@@ -52,6 +54,7 @@ const USUAL_RULES: Rules = {
   ownAddress: '198.51.100.7',
   bootsHosts: true,
   bootMs: 0,
+  terminationMs: 0,
 };
 
 /** An instance of moto that is not terminated. */
@@ -161,6 +164,8 @@ export class Account {
   async #follow({ id, state, address, publicAddress, publicKey, skipsShutdown }: Listed) {
     const host = this.#hosts.get(id);
     if (state === 'shutting-down') {
+      const calledAt = performance.now();
+      while (performance.now() - calledAt < this.#rules.terminationMs) await pause(POLL_MS);
       if (host !== undefined) await this.site.terminate(host, skipsShutdown ? 'silent' : 'orderly');
       await ask('ended', id);
     } else if (state === 'stopped') {

@@ -100,7 +100,7 @@ const firstTry: Step<Account> = {
   shows:
     'the commands of the README show what they promise, in a slow cloud, on the free plan with room for only four instances',
   async run(account) {
-    await account.setRules({ plan: 'FREE', quota: 8, bootMs: 45_000 });
+    await account.setRules({ plan: 'FREE', quota: 8, bootMs: 45_000, terminationMs: 25_000 });
     const pages = new Pages();
     const terminal = account.type(pages.take('command'));
     await terminal.shows(/no client[^]*Launch them\?/);
@@ -108,6 +108,7 @@ const firstTry: Step<Account> = {
     const [boot] = await terminal.shows(/Waiting for the instances to boot[^]*?Installed /);
     assert.match(boot, /ssh does not reach .*\n.*\nThat is normal while an instance boots/);
     assert.doesNotMatch(boot, /terminate/);
+    await terminal.shows(/EC2 needs time to end an instance.*\nWaiting for a new leader/);
     await terminal.shows(/its instances \(3\) and their data\?/);
     terminal.answer('y');
     const shown = expectDemonstration(await terminal.succeeded());
@@ -226,7 +227,7 @@ const terminateLeader: Step<Account> = {
   async run(account) {
     // The trap keeps the shell alive, as a user's shell stays.
     const terminal = account.type(`trap : INT; ${LOGIN} npm run -s aws -- terminate-leader`);
-    const [, leader = ''] = await terminal.shows(/Terminating the leader (\w+)[^]*Ctrl\+C/);
+    const [, leader = ''] = await terminal.shows(/Terminating the leader (\w+)[^]*EC2 needs time/);
     await untilGone(account, leader);
     terminal.interrupt();
     await terminal.ended();
@@ -245,6 +246,28 @@ const terminateLeader: Step<Account> = {
     assert.match(await account.succeeds('terminate-leader --orderly', LOGIN), /handed over/);
     await account.succeeds('replace', LOGIN);
     return /longest pause.*/.exec(crash)?.[0].replaceAll(/ +/g, ' ') ?? assert.fail(crash);
+  },
+};
+
+const noFailover: Step<Account> = {
+  name: 'no-failover',
+  shows: 'after Ctrl+C while the leader still lives, terminate-leader fails; replace waits for EC2',
+  async run(account) {
+    await account.setRules({ terminationMs: Infinity });
+    const terminal = account.type(`trap : INT; ${LOGIN} npm run -s aws -- terminate-leader`);
+    await terminal.shows(/EC2 needs time/);
+    terminal.interrupt();
+    const status = await terminal.ended();
+    assert.notEqual(status, 0);
+    assert.match(terminal.text, /Interrupted\. There was no failover/);
+    assert.doesNotMatch(terminal.text, /OK/);
+    await account.fails('terminate-leader', /EC2 is still ending/, LOGIN);
+
+    const replacement = account.start('replace', LOGIN);
+    await replacement.shows(/Waiting for EC2 to end/);
+    await account.setRules({});
+    assert.match(await replacement.succeeded(), /is a voter again/);
+    return `exit status ${status}, and no OK`;
   },
 };
 
@@ -348,6 +371,7 @@ export const STORY = [
   users,
   words,
   terminateLeader,
+  noFailover,
   upgrade,
   replace,
   files,

@@ -82,7 +82,7 @@ export interface Plan extends Choices {
   readonly hosts: Host[];
   /** The release for a new host: the name of a folder in `FILES.releases`. */
   release?: string;
-  /** The highest version that a host may have, such as `1.2.0`. */
+  /** The highest version that a host has installed and kept, such as `1.2.0`. */
   version: string;
   /** The protocol version of all its releases. */
   readonly protocol: number;

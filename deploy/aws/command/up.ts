@@ -97,9 +97,11 @@ export async function upgrade(cluster: Cluster, options: UpgradeOptions): Promis
   const release = await buildRelease(folder);
   if (release === plan.release) console.log('The cluster already has the release of this clone.');
   await makeCertificates(cluster, 'all');
-  // After an interruption, some hosts have the higher version.
-  if (!isDowngrade) plan.version = PROGRAM.release;
-  await changeHosts(cluster, () => release);
+  const raiseVersion = (): void => {
+    if (!isDowngrade) plan.version = PROGRAM.release;
+  };
+  // The higher version counts as soon as one host keeps it. If the first host rolls back, none has it.
+  await changeHosts(cluster, () => release, raiseVersion);
   plan.release = release;
   plan.version = PROGRAM.release;
   cluster.save();
@@ -206,9 +208,13 @@ async function installHosts(
 /**
  * Changes one running host at a time, and stops at the first failure. The cluster must be healthy before
  * and after each restart. A host that an earlier run has left unfinished comes first and does not wait,
- * because it may be why the cluster is not healthy.
+ * because it may be why the cluster is not healthy. `onChanged` may change the plan after each host's success.
  */
-async function changeHosts(cluster: Cluster, releaseFor: (host: Host) => string): Promise<void> {
+async function changeHosts(
+  cluster: Cluster,
+  releaseFor: (host: Host) => string,
+  onChanged?: () => void,
+): Promise<void> {
   const { hosts } = cluster.plan;
   for (const host of new Set([...hosts.filter(({ isChanging }) => isChanging), ...hosts])) {
     const { installed, isChanging = false } = host;
@@ -221,6 +227,9 @@ async function changeHosts(cluster: Cluster, releaseFor: (host: Host) => string)
     host.isChanging = true;
     cluster.save();
     await waitFor(`the update of ${host.name}`, matchHost(cluster, host, wanted.release));
+    onChanged?.();
+    cluster.save();
+
     if (restarts) await waitUntilHealthy(cluster);
     noteInstalled(cluster, host, wanted.release);
   }

@@ -24,6 +24,12 @@ const WAIT_MS_MAX = 120_000;
 
 const onLaptop = (account: Account, lines: string) => account.type(lines).succeeded();
 
+const setPlannedVersion = (account: Account, version: string) =>
+  onLaptop(
+    account,
+    `sed -i 's/"version": "[^"]*"/"version": "${version}"/' ~/.relevo/aws/*/plan.json`,
+  );
+
 /** Terminates instances without a shutdown, and waits until they are gone. */
 async function lose(account: Account, ...names: string[]): Promise<void> {
   const ids = (await findInstances(account, names)).map(({ id }) => id).join(' ');
@@ -271,6 +277,34 @@ const noFailover: Step<Account> = {
   },
 };
 
+/** Runs an upgrade whose release does not start on this node. Returns the text of the plan after it. */
+async function failUpgradeOn(account: Account, node: string): Promise<string> {
+  const folder = '/run/systemd/system/relevo-node.service.d';
+  const check = 'ExecStartPre=test /opt/relevo/current -ef $(readlink -f /opt/relevo/current)';
+  await account.on(
+    node,
+    `mkdir ${folder} && printf '[Service]\\n%s\\n' "${check}" >${folder}/lab.conf`,
+  );
+  await account.fails(
+    'upgrade',
+    new RegExp(`On ${node},[^]*was rolled back`),
+    `${LOGIN} RELEVO_COMMIT=${NEXT_COMMIT}`,
+  );
+  await account.on(node, `rm -r ${folder} && systemctl daemon-reload`);
+  return onLaptop(account, 'cat ~/.relevo/aws/*/plan.json');
+}
+
+const rollback: Step<Account> = {
+  name: 'rollback',
+  shows: 'after a rollback, the plan has the new version only if another host has kept it',
+  async run(account) {
+    await setPlannedVersion(account, '0.0.1');
+    assert.match(await failUpgradeOn(account, 'ada'), /"version": "0\.0\.1"/);
+    assert.doesNotMatch(await failUpgradeOn(account, 'bob'), /"version": "0\.0\.1"/);
+    return this.shows;
+  },
+};
+
 const upgrade: Step<Account> = {
   name: 'upgrade',
   shows:
@@ -279,10 +313,7 @@ const upgrade: Step<Account> = {
     const certificates = () =>
       Promise.all(SERVERS.map((name) => account.on(name, 'cat /etc/relevo/tls/*.pem')));
     const before = await certificates();
-    await onLaptop(
-      account,
-      `sed -i 's/"version": "[^"]*"/"version": "99.0.0"/' ~/.relevo/aws/*/plan.json`,
-    );
+    await setPlannedVersion(account, '99.0.0');
     await account.fails('upgrade', /lower than the cluster's 99\.0\.0/, LOGIN);
     await account.succeeds('upgrade --allow-downgrade', `${LOGIN} RELEVO_COMMIT=${NEXT_COMMIT}`);
     await expectUpgraded(account);
@@ -372,6 +403,7 @@ export const STORY = [
   words,
   terminateLeader,
   noFailover,
+  rollback,
   upgrade,
   replace,
   files,

@@ -1,4 +1,4 @@
-import { explain } from './aws.js';
+import { explain, explainFullZone } from './aws.js';
 
 const refusal = (code: string, operation: string, text: string): string =>
   `\nAn error occurred (${code}) when calling the ${operation} operation: ${text}\n`;
@@ -46,12 +46,8 @@ test.each([
     'up --type t2.micro',
   ],
   [
-    'a full zone',
-    refusal(
-      'InsufficientInstanceCapacity',
-      'RunInstances',
-      'We currently do not have sufficient t3.micro capacity',
-    ),
+    'too many calls',
+    refusal('RequestLimitExceeded', 'RunInstances', 'Request limit exceeded.'),
     'again later',
   ],
   [
@@ -68,4 +64,8 @@ test.each([
 test('an unknown error is shown as it is, but without its encoded part', () => {
   const error = 'It went wrong. Encoded authorization failure message: a1B2-c3_D4';
   expect(explain(error).message).toBe('It went wrong.');
+});
+
+test('the error for a full zone names it, and is followed by its remedy', () => {
+  expect(explainFullZone('us-east-1b').message).toMatch(/^The zone us-east-1b .*\n.*again later/);
 });

@@ -27,7 +27,7 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
       `Raise "Running On-Demand Standard instances" in Service Quotas, or upgrade the plan. Then run \`${COMMAND} down\`, and begin again.`,
   ],
   [
-    /InsufficientInstanceCapacity|PendingVerification|RequestLimitExceeded|Throttling/,
+    /PendingVerification|RequestLimitExceeded|Throttling/,
     'AWS cannot do this at the moment. Run the same command again later.',
   ],
   [
@@ -42,6 +42,17 @@ export function explain(error: string): Failure {
   const text = error.replace(/Encoded authorization failure message: \S+/, '').trim();
   const remedy = REMEDIES.find(([pattern]) => pattern.test(text))?.[1];
   return new Failure(remedy === undefined ? text : `${text}\n${remedy}`);
+}
+
+/** The code of the error for a zone without a free instance. */
+export const FULL_ZONE = 'InsufficientInstanceCapacity';
+
+/** Replaces the text of AWS, which names no zone, or advises another one. */
+export function explainFullZone(zone: string): Failure {
+  return new Failure(
+    `The zone ${zone} has no free instance of this type at the moment (${FULL_ZONE}).\n` +
+      'Each host keeps its zone, so that the nodes stay in three. Run the same command again later; it continues here.',
+  );
 }
 
 /**

@@ -4,7 +4,7 @@ import { isIPv4 } from 'node:net';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { callAws, findRegion } from './aws.js';
+import { callAws, explainFullZone, findRegion, FULL_ZONE } from './aws.js';
 import { FILES, readPlan, type Choices } from './plan.js';
 import { Stack, TAG } from './stack.js';
 import { COMMAND, Failure, until, waitFor } from './terminal.js';
@@ -174,17 +174,22 @@ export class Ec2 {
     // A terminated instance may keep its address for a moment.
     const inUse = `${name} needs the address ${address}, but that is in use. Run the same command again later.`;
     const launched = until(2, inUse, () =>
-      this.#call<{ Instances: [Described] }>('run-instances', options).catch((error: unknown) => {
-        if (String(error).includes('InvalidIPAddress.InUse')) return null;
-        throw error;
-      }),
+      this.#call<{ Instances: [Described] }>('run-instances', options).catch(
+        async (error: unknown) => {
+          if (String(error).includes('InvalidIPAddress.InUse')) return null;
+          if (String(error).includes(FULL_ZONE)) throw explainFullZone(await this.#zoneOf(subnet));
+          throw error;
+        },
+      ),
     );
     const { Instances } = await waitFor(`EC2 to launch ${name}`, launched);
     return { id: Instances[0].InstanceId, address: Instances[0].PrivateIpAddress };
   }
 
-  async start(ids: readonly string[]): Promise<void> {
-    await this.#call('start-instances', { 'instance-ids': ids });
+  async start({ id, zone }: Instance): Promise<void> {
+    await this.#call('start-instances', { 'instance-ids': id }).catch((error: unknown) => {
+      throw String(error).includes(FULL_ZONE) ? explainFullZone(zone) : error;
+    });
   }
 
   /** EC2 first shuts the systems down in order. */
@@ -221,6 +226,13 @@ export class Ec2 {
     );
     // An instance that was launched a moment ago may be listed only now. The security group cannot go while it exists.
     await this.#stack.delete(terminateAll);
+  }
+
+  async #zoneOf(subnet: string): Promise<string> {
+    const found = await this.#call<{ Subnets: [Subnet] }>('describe-subnets', {
+      'subnet-ids': subnet,
+    });
+    return found.Subnets[0].AvailabilityZone;
   }
 
   async #defaultSubnets(): Promise<[Subnet, ...Subnet[]]> {

@@ -21,10 +21,10 @@ export async function startHosts(cluster: Cluster): Promise<Host[]> {
     return all.every(({ state }) => state !== 'shutting-down' && state !== 'stopping') && all;
   });
   const instances = await waitFor('EC2 to end or stop instances, which can take minutes', settled);
-  const stopped = instances.filter(({ state }) => state === 'stopped').map(({ id }) => id);
+  const stopped = instances.filter(({ state }) => state === 'stopped');
   if (stopped.length > 0) {
     console.log(`Starting ${stopped.length} stopped instances ...`);
-    await ec2.start(stopped);
+    for (const instance of stopped) await ec2.start(instance);
   }
   const missing = plan.hosts.filter((host) => cluster.instanceOf(host) === undefined);
   await waitForHosts(

@@ -98,6 +98,20 @@ const freePlan: Step<Account> = {
   },
 };
 
+const fullZone: Step<Account> = {
+  name: 'full-zone',
+  shows: 'up names a full zone, and tries no other',
+  async run(account) {
+    await account.setRules({ bootsHosts: false, fullZone: 'us-east-1b' });
+    await account.fails('up --yes', /The zone us-east-1b has no free[^]*still costs money/);
+    assert.equal((await account.list()).length, 1);
+
+    await account.succeeds('down --yes');
+    await account.setRules({});
+    return this.shows;
+  },
+};
+
 const otherRegion: Step<Account> = {
   name: 'other-region',
   shows: 'the region is remembered, and the printed down removes the cluster',
@@ -173,6 +187,7 @@ export const ACCOUNT_STEPS = [
   mistakes,
   foreignStack,
   freePlan,
+  fullZone,
   otherRegion,
   stack,
   blockedPort,

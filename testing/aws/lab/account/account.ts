@@ -39,6 +39,8 @@ export interface Rules {
   /** In vCPUs, for each region. */
   readonly quota: number;
   readonly plan: 'FREE' | 'PAID';
+  /** The zone in which each launch fails. */
+  readonly fullZone: string | null;
   /** What checkip.amazonaws.com answers. */
   readonly ownAddress: string;
   readonly bootsHosts: boolean;
@@ -51,6 +53,7 @@ export interface Rules {
 const USUAL_RULES: Rules = {
   quota: 32,
   plan: 'PAID',
+  fullZone: null,
   ownAddress: '198.51.100.7',
   bootsHosts: true,
   bootMs: 0,

@@ -1,7 +1,7 @@
 """Serves moto, with the rules of an account that it lacks. They are our reading of AWS's documents, and prove nothing about AWS.
 
 Usage: server.py ADDRESS PORT. account.ts uses three more paths:
-  /lab/rules      sets the quota of vCPUs and the plan
+  /lab/rules      sets the quota of vCPUs, the plan and the full zone
   /lab/instances  lists the instances
   /lab/ended      reports that a host is gone; until then, its instance is shutting down
 """
@@ -52,6 +52,8 @@ def checked_run_instances(call):
         raise EC2ClientError("VcpuLimitExceeded", f"The limit is {rules['quota']} vCPUs.")
     if call._get_param("PrivateIpAddress") in [each.nics[0].private_ip_address for each in others]:
         raise EC2ClientError("InvalidIPAddress.InUse", "The address is in use.")
+    if call.ec2_backend.get_subnet(call._get_param("SubnetId")).availability_zone == rules["fullZone"]:
+        raise EC2ClientError("InsufficientInstanceCapacity", "Insufficient capacity.")
     return run_instances(call)
 
 

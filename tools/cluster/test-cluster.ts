@@ -13,16 +13,21 @@ import {
 import { programFile } from './programs.js';
 import type { Action, Command, Reply, Request, Started } from './test-supervisor/protocol.js';
 
+/** The options of {@link startCluster}. */
 export interface TestClusterOptions {
   /** The number of nodes. The default is 1. A failover needs 3. */
   readonly nodes?: 1 | 3 | 5;
-  /** Settings of the nodes and the proxy, as in docs/settings.md: `{ MAX_REQUEST_BYTES: '4MiB' }`. */
+  /**
+   * [Settings](../../docs/settings.md) of the nodes and the proxy, such as `{ MAX_REQUEST_BYTES: '4MiB' }`. The cluster
+   * chooses its addresses and directories itself.
+   */
   readonly settings?: Readonly<Record<string, string>>;
 }
 
 /**
  * Nodes and one proxy, as real processes. A `name` is one of `nodes`, or `proxy`. Without a `name`, a method applies to
- * the leader. Each action resolves with the name of its process, and rejects with an `Error` that says what to do.
+ * the leader. Each action resolves with the name of its process, and rejects with an `Error` that says what to do. An
+ * action rejects for an unknown name, and after `stop`. Without a `name`, it can also fail like `leader`.
  */
 export interface TestCluster extends AsyncDisposable {
   /** The address of the proxy, `127.0.0.1:PORT`, for `Relevo.connect` or any client of etcd. It never changes. */
@@ -31,15 +36,47 @@ export interface TestCluster extends AsyncDisposable {
   readonly nodes: readonly string[];
   /** The temporary directory with the data and the logs. `stop` removes it. */
   readonly directory: string;
-  /** Waits for a running leader, and returns its name. Rejects at once if the proxy or most nodes are down. */
+  /**
+   * Waits for a running leader, and returns its name.
+   *
+   * @throws An `Error` at once if the proxy or most nodes are down, or later if no node wins an election.
+   */
   leader(): Promise<string>;
-  /** Sends SIGKILL, and waits until the process has ended. It does not wait for the next leader. */
+  /**
+   * Sends SIGKILL, and waits until the process has ended. It does not wait for the next leader.
+   *
+   * @throws An `Error` if the process has ended already.
+   * @example
+   * ```ts
+   * const killed = await cluster.kill(); // the leader
+   * console.log(`${await cluster.leader()} has replaced ${killed}`);
+   * await cluster.restart(killed);
+   * ```
+   */
   kill(name?: string): Promise<string>;
-  /** Sends SIGSTOP: the process keeps its connections, but answers nothing. Windows cannot do this. */
+  /**
+   * Sends SIGSTOP: the process keeps its connections, but answers nothing.
+   *
+   * @throws An `Error` if the process has ended, and always on Windows.
+   * @example
+   * ```ts
+   * const frozen = await cluster.freeze(); // the leader
+   * await relevo.put('order', 'paid'); // waits for the next leader
+   * await cluster.resume(frozen);
+   * ```
+   */
   freeze(name?: string): Promise<string>;
-  /** Lets a frozen process continue. If most nodes then run, this method waits until those nodes are ready. */
+  /**
+   * Lets a frozen process continue. If most nodes then run, this method waits until those nodes are ready.
+   *
+   * @throws An `Error` if the process has ended, or if the nodes do not become ready.
+   */
   resume(name: string): Promise<string>;
-  /** Kills the process if it exists, and starts it with its data and its ports. Then waits like `resume`. */
+  /**
+   * Kills the process if it exists, and starts it with its data and its ports. Then waits like `resume`.
+   *
+   * @throws An `Error` if the process cannot start, or if the nodes do not become ready.
+   */
   restart(name?: string): Promise<string>;
   /** Ends all processes, and removes `directory`. It is idempotent. The same happens when this process ends. */
   stop(): Promise<void>;
@@ -56,8 +93,21 @@ const checkOptions = object<TestClusterOptions>({
 });
 
 /**
- * Starts a cluster on free ports of 127.0.0.1, and resolves when it serves. It reads no setting from the environment or
- * from `.env`. Rejects with a `TypeError` for an invalid option, or with an `Error` if the cluster cannot start.
+ * Starts a cluster on free ports of 127.0.0.1, and resolves when it serves. By default, it has one node and a proxy. It
+ * reads no setting from the environment or from `.env`.
+ *
+ * @throws A `TypeError` for an invalid option. An `Error` for an invalid setting, or if the cluster cannot start.
+ * @example
+ * ```ts
+ * import { Relevo } from 'relevo';
+ * import { startCluster } from 'relevo/testing';
+ *
+ * const cluster = await startCluster({ nodes: 3 });
+ * const relevo = new Relevo(cluster.endpoint);
+ * await relevo.put('order', 'placed');
+ * await relevo.close();
+ * await cluster.stop();
+ * ```
  */
 export async function startCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const problem = checkOptions(options);

@@ -26,9 +26,11 @@ const PERMISSION_TYPES = new Map<Access, number>([
 ]);
 
 /**
- * Manages users, and roles that allow reading or writing ranges of keys. Permissions are not enforced until `enable`.
- * The user root has the role root, which permits everything, including changes of users and roles. All methods reject
- * with a `RelevoError`.
+ * The methods of `relevo.auth`. They manage users, and roles that allow reading or writing ranges of keys. Permissions
+ * are not enforced until `enable`. From then on, each change needs the role root, which permits everything. Other users
+ * get `permission-denied`.
+ *
+ * @interface
  */
 export type Auth = Pick<AuthCalls, keyof AuthCalls>;
 
@@ -44,7 +46,11 @@ export class AuthCalls {
     this.#calls = calls;
   }
 
-  /** Returns a consistent view of all users and roles that this client may see. */
+  /**
+   * Returns a consistent view of all users and roles that this client may see.
+   *
+   * @throws Only the {@link RelevoError | errors of every call}.
+   */
   async status(options: AuthOptions = {}): Promise<AuthStatus> {
     const request = { secrets: options.secrets };
     const { response } = await callMethod(this.#calls, 'DescribeAuth', request, options);
@@ -58,7 +64,14 @@ export class AuthCalls {
 
   /**
    * Turns authentication on. The user root gets `rootPassword`, and is created if it does not exist. This takes several
-   * writes, and is safe to retry. If the cluster fails during them, the outcome is `unknown`.
+   * writes, and is safe to retry. If the cluster fails during them, the outcome is `unknown`. Without `rootPassword`,
+   * root keeps its password.
+   *
+   * @throws `user-not-found` if root does not exist, and you give no password. `password-too-long` above 72 bytes.
+   * @example
+   * ```ts
+   * await relevo.auth.enable(process.env['ROOT_PASSWORD']);
+   * ```
    */
   async enable(rootPassword?: string, options: CallOptions = {}): Promise<void> {
     const status = await this.status(options);
@@ -93,22 +106,46 @@ export class AuthCalls {
     await callMethod(this.#calls, 'AuthEnable', {}, options);
   }
 
-  /** Turns authentication off. The users and roles are kept. */
+  /**
+   * Turns authentication off. The users and roles are kept.
+   *
+   * @throws Only the {@link RelevoError | errors of every call}.
+   */
   async disable(options: WriteOptions = {}): Promise<void> {
     await callMethod(this.#calls, 'AuthDisable', {}, options);
   }
 
-  /** Creates a user. The password has at most 72 bytes. With null, the user cannot log in with a password. */
+  /**
+   * Creates a user without roles. With null, the user can never log in with a password.
+   *
+   * @throws `user-exists` if the name is in use. `user-is-empty` for an empty name. `password-too-long` above 72 bytes.
+   * @example
+   * ```ts
+   * await relevo.auth.addUser('ada', 'a long password');
+   * ```
+   */
   async addUser(user: string, password: string | null, options: WriteOptions = {}): Promise<void> {
     const passwordFields = password === null ? { options: { noPassword: true } } : { password };
     await callMethod(this.#calls, 'UserAdd', { name: user, ...passwordFields }, options);
   }
 
+  /**
+   * Deletes a user, and invalidates the user's tokens.
+   *
+   * @throws `user-not-found` if the user does not exist. `invalid-auth-change` for root, while authentication is
+   * enabled.
+   */
   async removeUser(user: string, options: WriteOptions = {}): Promise<void> {
     await callMethod(this.#calls, 'UserDelete', { name: user }, options);
   }
 
-  /** Changes the password, and invalidates the user's tokens. With null, no password is accepted any more. */
+  /**
+   * Changes the password, and invalidates the user's tokens. With null, no password is accepted any more. A user who
+   * was added without a password does not get one.
+   *
+   * @throws `user-not-found` if the user does not exist. `password-too-long` above 72 bytes. A `TypeError` for an empty
+   * password.
+   */
   async setPassword(
     user: string,
     password: string | null,
@@ -118,23 +155,55 @@ export class AuthCalls {
     await callMethod(this.#calls, 'UserChangePassword', request, options);
   }
 
+  /**
+   * Gives a user a role. Nothing changes if the user has it already.
+   *
+   * @throws `user-not-found` if the user does not exist. `role-not-found` if the role does not exist.
+   */
   async grantRole(user: string, role: string, options: WriteOptions = {}): Promise<void> {
     await callMethod(this.#calls, 'UserGrantRole', { user, role }, options);
   }
 
+  /**
+   * Takes a role away from a user.
+   *
+   * @throws `user-not-found` if the user does not exist. `role-not-granted` if the user lacks the role.
+   * `invalid-auth-change` for the role root of the user root, while authentication is enabled.
+   */
   async revokeRole(user: string, role: string, options: WriteOptions = {}): Promise<void> {
     await callMethod(this.#calls, 'UserRevokeRole', { name: user, role }, options);
   }
 
+  /**
+   * Creates a role without permissions.
+   *
+   * @throws `role-exists` if the name is in use. `role-is-empty` for an empty name.
+   */
   async addRole(role: string, options: WriteOptions = {}): Promise<void> {
     await callMethod(this.#calls, 'RoleAdd', { name: role }, options);
   }
 
+  /**
+   * Deletes a role, and takes it away from all users.
+   *
+   * @throws `role-not-found` if the role does not exist. `invalid-auth-change` for root, while authentication is
+   * enabled.
+   */
   async removeRole(role: string, options: WriteOptions = {}): Promise<void> {
     await callMethod(this.#calls, 'RoleDelete', { role }, options);
   }
 
-  /** Gives a role access to the selected keys. */
+  /**
+   * Gives a role access to the selected keys. This replaces an earlier permission for exactly these keys.
+   *
+   * @throws `role-not-found` if the role does not exist. `invalid-auth-change` if the range can contain no key.
+   * @example
+   * ```ts
+   * await relevo.auth.addRole('shop');
+   * await relevo.auth.permit('shop', 'read-write', { prefix: 'shop/' });
+   * await relevo.auth.grantRole('ada', 'shop');
+   * ```
+   */
   async permit(
     role: string,
     access: Access,
@@ -146,7 +215,11 @@ export class AuthCalls {
     await callMethod(this.#calls, 'RoleGrantPermission', request, options);
   }
 
-  /** Revokes the permission that `permit` gave for exactly these keys. */
+  /**
+   * Revokes the permission that `permit` gave for exactly these keys.
+   *
+   * @throws `role-not-found` if the role does not exist. `permission-not-granted` if it has no such permission.
+   */
   async forbid(role: string, keys: KeySelector, options: WriteOptions = {}): Promise<void> {
     await callMethod(this.#calls, 'RoleRevokePermission', { role, ...toKeyRange(keys) }, options);
   }

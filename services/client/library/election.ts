@@ -19,17 +19,26 @@ import { copyData } from './requests.js';
 import { ELECTION_SIGNATURES } from './signatures.js';
 import type { CallOptions, Data, Keys, Pair } from './types.js';
 
+/** An election that this program has won, from {@link Election.campaign}. */
 export interface Leadership extends Ownership {
-  /** Publishes another value. Rejects with the code `not-owner` if the leadership has ended. */
+  /**
+   * Publishes another value.
+   *
+   * @throws `not-owner` if the leadership has ended. It can also fail like {@link Relevo.put | put}.
+   */
   proclaim(value: Data, options?: CallOptions): Promise<void>;
 }
 
-/** Candidates win in the order in which they campaigned. Clients of etcd can take part in the same election. */
+/**
+ * Elects a leader among your programs; see {@link Relevo.election}. Candidates win in the order in which they
+ * campaigned. Clients of etcd can take part in the same election.
+ */
 export class Election {
   static {
     checkArguments(this.prototype, ELECTION_SIGNATURES);
   }
 
+  /** The keys of the candidates begin with this name and a slash. */
   readonly name: string;
   readonly #keys: Keys;
   readonly #leases: Leases;
@@ -45,7 +54,18 @@ export class Election {
     this.#locks = locks;
   }
 
-  /** Resolves when this candidate leads. To resign, call `release` on the result. */
+  /**
+   * Resolves when this candidate leads, and so publishes `value`. By default, the wait has no limit. To resign, call
+   * `release` on the result. If this program dies, the next candidate wins after `ttl` seconds (default 10).
+   *
+   * @throws The errors of {@link Relevo.lock | lock}.
+   * @example
+   * ```ts
+   * const leadership = await relevo.election('scheduler').campaign('10.0.0.7:80');
+   * leadership.signal.addEventListener('abort', () => console.log('no longer the leader'));
+   * await leadership.release();
+   * ```
+   */
   async campaign(value: Data, options: LockOptions = {}): Promise<Leadership> {
     const { name } = this;
     const ownership = await acquire(
@@ -72,6 +92,8 @@ export class Election {
 
   /**
    * Reads the leader's pair, or null if there is no leader. The pair's `createRevision` is the leader's fencing token.
+   *
+   * @throws Only the {@link RelevoError | errors of every call}.
    */
   async leader(options: CallOptions = {}): Promise<Pair | null> {
     const { pairs } = await this.#keys.range(selectCandidates(this.name), {
@@ -84,6 +106,15 @@ export class Election {
   /**
    * Yields the current leader and then each new leader, or null while there is no leader. A leader or a value that is
    * soon replaced may be skipped. The iteration ends with `break`, with the signal, or when the client closes.
+   *
+   * @throws The loop throws `cluster-replaced` after a restore. It reads the leader after each change, and that read
+   * can fail like any call.
+   * @example
+   * ```ts
+   * for await (const leader of relevo.election('scheduler').observe()) {
+   *   console.log(leader?.text ?? 'no leader');
+   * }
+   * ```
    */
   async *observe(options: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<Pair | null, void> {
     const { signal = new AbortController().signal } = options;

@@ -9,17 +9,43 @@ import { escapeControl } from '#core/text/safe-text.js';
  */
 export type FailureOutcome = 'not-done' | 'refused' | 'unknown';
 
-/** The codes of the server, and those of the library itself. */
+/**
+ * The codes of the server, and those of the library itself. [The table of error codes](../../../docs/errors.md) has
+ * them all.
+ */
 export type RelevoErrorCode = ErrorCode | 'closed' | 'conflict' | 'not-owner' | 'plaintext';
 
+/**
+ * The error of a call that has failed. [The table of error codes](../../../docs/errors.md) says what to do about each
+ * code.
+ *
+ * Every call can fail with `timeout`, with `cancelled` by its signal, or with `closed` after `close`. An outage or an
+ * overload adds codes such as `no-leader` and `overloaded`. With authentication, a call can get `not-authenticated`,
+ * `login-failed` or `permission-denied`. Reading or writing an empty key gives `empty-key`.
+ *
+ * @example
+ * ```ts
+ * import { RelevoError } from 'relevo';
+ *
+ * try {
+ *   await relevo.increment('visits');
+ * } catch (error) {
+ *   if (!(error instanceof RelevoError) || error.requestId === undefined) throw error;
+ *   // This counts once, even if the first attempt succeeded.
+ *   await relevo.increment('visits', 1, { requestId: error.requestId });
+ * }
+ * ```
+ */
 export class RelevoError extends Error {
   override readonly name = 'RelevoError';
-  /** A `RelevoErrorCode`. The type is open, because a newer server may have more codes. */
+  /** A {@link RelevoErrorCode}. The type is open, because a newer server may have more codes. */
   readonly code: string;
+  /** Whether the call may have taken effect, and so whether a retry is safe. */
   readonly outcome: FailureOutcome;
   /** The id of a write with an unknown outcome, for the option `requestId`. Valid until its session expires. */
   declare readonly requestId?: string;
 
+  /** Creates an error, for example to test how your program handles it. */
   constructor(code: string, outcome: FailureOutcome, message: string, requestId?: string) {
     super(escapeControl(message));
     this.code = code;

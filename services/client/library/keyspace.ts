@@ -52,7 +52,14 @@ export abstract class Keyspace {
   /**
    * Compare-and-set: writes `value` only if the key is as expected, and resolves with whether it did. `expected` is a
    * value; or a pair from `get`, if the key must not have changed since; or null or undefined, if the key must not
-   * exist.
+   * exist. The key keeps its time to live, unless you give `ttl` (in seconds) or `lease`.
+   *
+   * @throws The errors of {@link Relevo.put | put}.
+   * @example
+   * ```ts
+   * const isCreated = await relevo.cas('order/7', null, 'placed');
+   * const isPaid = await relevo.cas('order/7', 'placed', 'paid');
+   * ```
    */
   async cas(
     key: Data,
@@ -69,10 +76,17 @@ export abstract class Keyspace {
    * Replaces a text atomically, and resolves with the result of `change`. `change` gets undefined if the key does not
    * exist, and returns undefined to write nothing. `change` runs again if another client has changed the key meanwhile,
    * so it should have no side effects. An error, also one with the outcome `unknown`, ends the call without a retry.
-   * Rejects with the code `wrong-value` if the value is not UTF-8, or if `change` returns NaN.
-   * After 20 conflicts, with growing pauses, it rejects with `conflict`, and has written nothing.
+   * The key keeps its time to live, unless you give `ttl` (in seconds) or `lease`.
    *
    * The updates of one client take turns for each key. So `change` should be quick, and must not update the same key.
+   *
+   * @throws `conflict` after 20 conflicts, with growing pauses; nothing is written then. `wrong-value` if the value is
+   * not UTF-8, or if the result of `change` is not text, bytes or a finite number. An error of `change` is passed on.
+   * It can also fail like {@link Relevo.put | put}.
+   * @example
+   * ```ts
+   * const doubled = await relevo.update('stock/tea', (text) => Number(text ?? 1) * 2);
+   * ```
    */
   update<Result extends Value | undefined>(
     this: Keys & Keyspace,
@@ -89,9 +103,16 @@ export abstract class Keyspace {
   }
 
   /**
-   * Adds the whole number `by` to a counter, in one request, and resolves with the sum.
-   * A key that does not exist counts as 0. Rejects with the code `wrong-value` if the value or the sum is not a whole
-   * number between -2^53 and 2^53.
+   * Adds the whole number `by` (default 1) to a counter, in one request, and resolves with the sum. A key that does not
+   * exist counts as 0. The option `ttl` (in seconds) applies only if the key does not expire yet.
+   *
+   * @throws `wrong-value` if the value or the sum is not a whole number between -2^53 and 2^53. It can also fail like
+   * {@link Relevo.put | put}.
+   * @example
+   * ```ts
+   * // A rate limit: the counter disappears a minute after its first hit.
+   * const hits = await relevo.increment('hits/ada', 1, { ttl: 60 });
+   * ```
    */
   async increment(key: Data, by = 1, options: ModifyOptions = {}): Promise<number> {
     return (await this.updates.modify(toFullKey(this, key), { add: by }, options)).sum;
@@ -100,6 +121,12 @@ export abstract class Keyspace {
   /**
    * Lets the key expire `ttl` seconds from now, and keeps its value. Watches see a put. Resolves with false,
    * and creates nothing, if the key does not exist, or if its time has passed.
+   *
+   * @throws A `TypeError` unless `ttl` is above 0. It can also fail like {@link Relevo.put | put}.
+   * @example
+   * ```ts
+   * const exists = await relevo.expire('session/7', 3600);
+   * ```
    */
   async expire(key: Data, ttl: number, options: GuardedOptions = {}): Promise<boolean> {
     try {
@@ -114,6 +141,12 @@ export abstract class Keyspace {
   /**
    * Resolves with the whole seconds that the key has left, and at least 1: Infinity if it does not expire, and null if
    * it does not exist. `expiresAt` of a pair has the exact time.
+   *
+   * @throws Only the {@link RelevoError | errors of every call}.
+   * @example
+   * ```ts
+   * const seconds = await relevo.timeToLive('session/7');
+   * ```
    */
   async timeToLive(
     this: Keys & Keyspace,
@@ -133,7 +166,16 @@ export abstract class Keyspace {
     }
   }
 
-  /** Writes a value as JSON. Rejects with a `TypeError` if JSON can't express it. */
+  /**
+   * Writes a value as JSON, with the options and defaults of `put`.
+   *
+   * @throws A `TypeError` if JSON can't express the value, such as undefined or a `Map`. It can also fail like
+   * {@link Relevo.put | put}.
+   * @example
+   * ```ts
+   * await relevo.putJson('shop/prices', { tea: 3 });
+   * ```
+   */
   async putJson(
     this: Keys,
     key: Data,
@@ -149,8 +191,14 @@ export abstract class Keyspace {
   }
 
   /**
-   * Reads a value as JSON. Resolves with undefined if the key does not exist. Rejects with a `SyntaxError` if the value
-   * is not valid JSON. Nothing checks that the value has the type `Type`.
+   * Reads a value as JSON. Resolves with undefined if the key does not exist. Nothing checks that the value has the
+   * type `Type`.
+   *
+   * @throws A `SyntaxError` if the value is not valid JSON. It can also fail like {@link Relevo.get | get}.
+   * @example
+   * ```ts
+   * const prices = await relevo.getJson<{ tea: number }>('shop/prices');
+   * ```
    */
   async getJson<Type = unknown>(
     this: Keys,
@@ -163,7 +211,15 @@ export abstract class Keyspace {
   /**
    * Keeps a live copy of the keys below `prefix` in memory, and resolves when that copy is complete.
    * `timeoutMs` applies to this first read, whose errors reject the call. `signal` also stops the copy later.
-   * `prefix` is empty, or ends with a slash.
+   *
+   * @throws A `TypeError` unless `prefix` is empty, or ends with a slash.
+   * @example
+   * ```ts
+   * const settings = await relevo.mirror('staging/');
+   * console.log(settings.get('db/port') ?? '5432');
+   * settings.on('change', (changes) => console.log(changes.join()));
+   * settings.on('error', (error) => console.error(error.message));
+   * ```
    */
   async mirror(this: Keys & Keyspace, prefix: Data, options: CallOptions = {}): Promise<Mirror> {
     const keys = prefix.length === 0 ? this : this.namespace(prefix);
@@ -171,18 +227,39 @@ export abstract class Keyspace {
   }
 
   /**
-   * Resolves when this program holds the lock. Waiters, including etcd's clients, get the lock in order of arrival.
-   * The lock is not reentrant: a second call waits until the first caller releases the lock.
-   * A waiter outlives an outage, but fails like any call if the client has never connected.
-   * Rejects with `key-in-use` if an ordinary key begins with `name/`, because that key would block the lock.
-   * A lock with a longer name, such as `name/part`, makes this one wait.
-   * The lock's key has the value `HOST pid 1234`, and the error after `timeoutMs` names the holder.
+   * Resolves when this program holds the lock. Waiters, including etcd's clients, get the lock in order of arrival. The
+   * lock is not reentrant: a second call waits until the first caller releases the lock. A lock with a longer name,
+   * such as `name/part`, makes this one wait. The lock's key has the value `HOST pid 1234`.
+   *
+   * By default, the wait has no limit and outlives an outage, but it fails like any call if the client has never
+   * connected. If this program dies, the lock ends after `ttl` seconds (default 10).
+   *
+   * @throws `timeout` after `timeoutMs`; the message names the holder. `key-in-use` if an ordinary key begins with
+   * `name/`, because that key would block the lock. `not-owner` if somebody deletes this waiter's key. `no-space` if
+   * the store is full.
+   * @example
+   * ```ts
+   * const lock = await relevo.lock('report', { timeoutMs: 60_000 });
+   * try {
+   *   await relevo.put('report-state', 'done', { lock });
+   * } finally {
+   *   await lock.release();
+   * }
+   * ```
    */
   lock(this: Keys & Keyspace, name: string, options?: LockOptions): Promise<Ownership>;
   /**
-   * Waits for the lock, runs `work`, releases the lock, and settles like `work`. If the lock is lost meanwhile,
-   * or the client closes, `lock.signal` tells `work` to stop. If `work` resolves although the lock may have been lost,
-   * the call rejects with the code `not-owner` and the outcome `unknown`.
+   * Waits for the lock, runs `work`, releases the lock, and settles like `work`. If the lock is lost meanwhile, or the
+   * client closes, `lock.signal` tells `work` to stop. `timeoutMs` limits only the wait.
+   *
+   * @throws `not-owner`, with the outcome `unknown`, if `work` resolves although the lock may have been lost. The wait
+   * can fail as without `work`.
+   * @example
+   * ```ts
+   * await relevo.lock('report', async (lock) => {
+   *   await relevo.increment('reports-written', 1, { lock });
+   * });
+   * ```
    */
   lock<Result>(
     this: Keys & Keyspace,
@@ -199,9 +276,23 @@ export abstract class Keyspace {
     return takeLock(acquire, this, name, workOrOptions, options);
   }
 
-  /** Like `lock`, but resolves with null instead of waiting if somebody else holds the lock. */
+  /**
+   * Like `lock`, but resolves with null instead of waiting if somebody else holds the lock. During an outage, it fails
+   * like any call.
+   *
+   * @throws The errors of {@link Relevo.lock | lock}.
+   */
   tryLock(this: Keys & Keyspace, name: string, options?: LockOptions): Promise<Ownership | null>;
-  /** Like `lock`, but resolves with null, and does not run `work`, if somebody else holds the lock. */
+  /**
+   * Like `lock`, but resolves with null, and does not run `work`, if somebody else holds the lock.
+   *
+   * @throws The errors of {@link Relevo.lock | lock}.
+   * @example
+   * ```ts
+   * const result = await relevo.tryLock('cleanup', (lock) => relevo.delete({ prefix: 'tmp/' }, { lock }));
+   * if (result === null) console.log('another program is cleaning up');
+   * ```
+   */
   tryLock<Result>(
     this: Keys & Keyspace,
     name: string,
@@ -217,7 +308,15 @@ export abstract class Keyspace {
     return takeLock(tryAcquire, this, name, workOrOptions, options);
   }
 
-  /** Returns a handle for the election with this name. It sends no request. */
+  /**
+   * Returns a handle for the election with this name. It sends no request.
+   *
+   * @throws A `TypeError` for an empty name.
+   * @example
+   * ```ts
+   * const leader = await relevo.election('scheduler').leader();
+   * ```
+   */
   election(this: Keys & Keyspace, name: string): Election {
     return new Election(this, this.lease, this.locks, name);
   }

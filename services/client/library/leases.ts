@@ -28,8 +28,10 @@ const RETRY_MS = 200;
 const FIRST_KEEP_ALIVE_TIMEOUT_MS = 30_000;
 
 /**
- * Manages leases. The keys of a lease are deleted when the lease is revoked, or when its time to live passes without a
- * keep-alive.
+ * The methods of `relevo.lease`. The keys of a lease are deleted when the lease is revoked, or when its time to live
+ * passes without a keep-alive.
+ *
+ * @interface
  */
 export type Leases = Pick<LeaseCalls, keyof LeaseCalls>;
 
@@ -45,7 +47,18 @@ export class LeaseCalls {
     this.#calls = calls;
   }
 
-  /** Creates a lease with a time to live of `ttl` seconds. */
+  /**
+   * Creates a lease with a time to live of `ttl` whole seconds. The cluster raises a time that is too short to outlive
+   * an election. By default, it also chooses the id.
+   *
+   * @throws `lease-exists` if the id in the option `lease` is in use. `lease-ttl-too-large` above 9 billion seconds.
+   * `no-space` if there is no memory for more leases.
+   * @example
+   * ```ts
+   * const { lease } = await relevo.lease.grant(10);
+   * await relevo.put('services/mail/1', '10.0.0.7:25', { lease });
+   * ```
+   */
   async grant(ttl: number, options: GrantOptions = {}): Promise<LeaseGranted> {
     // With the id 0, the cluster chooses one.
     const request = { TTL: ttl, ID: normalizeLeaseId(options.lease ?? 0) };
@@ -53,13 +66,21 @@ export class LeaseCalls {
     return withJsonLease({ ...metadata, lease: response.ID, ttl: response.TTL });
   }
 
-  /** Ends the lease, and deletes all its keys in one revision. */
+  /**
+   * Ends the lease, and deletes all its keys in one revision.
+   *
+   * @throws `lease-not-found` if the lease has ended. `invalid` if the id stands for a key's `ttl`.
+   */
   async revoke(lease: LeaseId, options: WriteOptions = {}): Promise<Written> {
     const request = { ID: normalizeLeaseId(lease) };
     return (await callMethod(this.#calls, 'LeaseRevoke', request, options)).metadata;
   }
 
-  /** Renews the lease and returns its time to live in seconds. Rejects with `lease-not-found` if it has ended. */
+  /**
+   * Renews the lease, and returns its time to live in seconds.
+   *
+   * @throws `lease-not-found` if the lease has ended. `invalid` if the id stands for a key's `ttl`.
+   */
   async keepAliveOnce(lease: LeaseId, options: CallOptions = {}): Promise<number> {
     const request = { ID: normalizeLeaseId(lease) };
     const { response } = await callMethod(this.#calls, 'LeaseKeepAlive', request, options);
@@ -69,8 +90,19 @@ export class LeaseCalls {
   }
 
   /**
-   * Renews the lease until `stop` is called or the lease is lost. The lease counts as lost if the first keep-alive
-   * takes longer than `leftMs`, the time that the lease has left now.
+   * Renews the lease three times per time to live, until `stop` is called or the lease is lost. The lease counts as
+   * lost if the first keep-alive takes longer than `leftMs` (default 30,000), the milliseconds that it has left now. A
+   * loss is not thrown: `ended` resolves with the error.
+   *
+   * @example
+   * ```ts
+   * const { lease } = await relevo.lease.grant(10);
+   * const kept = relevo.lease.keepAlive(lease);
+   * void kept.ended.then((lost) => lost && console.error(lost.message));
+   * // When the service stops:
+   * kept.stop();
+   * await relevo.lease.revoke(lease);
+   * ```
    */
   keepAlive(lease: LeaseId, leftMs = FIRST_KEEP_ALIVE_TIMEOUT_MS): KeptAlive {
     const controller = new AbortController();
@@ -110,7 +142,12 @@ export class LeaseCalls {
     return null;
   }
 
-  /** Reads the remaining time of a lease, and with `keys` also its keys. Resolves with null if the lease has ended. */
+  /**
+   * Reads the remaining seconds of a lease, and with `keys: true` also its keys. Resolves with null if the lease has
+   * ended.
+   *
+   * @throws `permission-denied` if you ask for keys that the user may not read.
+   */
   async timeToLive(
     lease: LeaseId,
     options: CallOptions & { readonly keys?: boolean | undefined } = {},
@@ -130,7 +167,12 @@ export class LeaseCalls {
     });
   }
 
-  /** Lists all leases in the order in which they were granted. In front of etcd, they are sorted by id. */
+  /**
+   * Lists all leases in the order in which they were granted. In front of etcd, they are sorted by id. Each `ttl` is
+   * the granted time in seconds, not the remaining time.
+   *
+   * @throws Only the {@link RelevoError | errors of every call}.
+   */
   async list(options: CallOptions = {}): Promise<readonly Lease[]> {
     const leases: LeaseDescription[] = [];
     for (let more = true; more;) {

@@ -20,16 +20,18 @@ const PROBE_KEY = 'probe';
 const idOf = (key: Data): string => Buffer.from(key).toString('latin1');
 
 /**
- * A live copy of the keys below a prefix, named without that prefix. It always equals the store at `revision`,
- * so it never shows half of a transaction. It follows a write after a moment, and keeps its values during an
- * outage and after its end.
+ * A live copy of the keys below a prefix, named without that prefix. It always equals the store at `revision`, so it
+ * never shows half of a transaction. It follows a write after a moment, and keeps its values during an outage and after
+ * its end.
  *
  * The event `change` comes when the copy has the changes. When it reads all keys again, these are only the differences.
- * The event `error` says that the copy has ended for good, as after lost rights. As always in Node,
- * it ends the process if nobody listens.
+ * The event `error` says that the copy has ended for good, as after lost rights. As always in Node, it ends the process
+ * if nobody listens.
  *
  * The event `stale` comes after 10 s without an answer from a working cluster. The event `fresh` follows when the copy
  * has read all keys again.
+ *
+ * {@link Relevo.mirror} creates a mirror. Its methods send no request.
  */
 export class Mirror extends EventEmitter<{
   change: [changes: readonly Change[]];
@@ -79,7 +81,11 @@ export class Mirror extends EventEmitter<{
     return this.#pairs.get(idOf(key))?.text;
   }
 
-  /** Like `get`, for JSON. Throws a `SyntaxError` if the value is not valid JSON. Nothing checks the type `Type`. */
+  /**
+   * Like `get`, for JSON. Nothing checks the type `Type`.
+   *
+   * @throws A `SyntaxError` if the value is not valid JSON.
+   */
   getJson<Type = unknown>(key: Data): NoInfer<Type> | undefined {
     return this.#pairs.get(idOf(key))?.json() as Type | undefined;
   }

@@ -40,14 +40,15 @@ import type {
 import type { Updates } from './updates.js';
 
 /**
- * A namespace has the same methods on keys as `Relevo`. Leases belong to the whole cluster, so `lease` returns keys
- * with their prefix.
+ * A view of the keys with one prefix, from {@link Relevo.namespace}. It has the same methods on keys as `Relevo`. It
+ * adds the prefix to requests, and removes it from results.
  */
 export class Namespace extends Keyspace implements Keys {
   static {
     checkArguments(this.prototype, KEYS_SIGNATURES);
   }
 
+  /** Leases belong to the whole cluster, so these methods return keys with their prefix. */
   readonly lease: Leases;
   /** @internal */
   readonly updates: Updates;
@@ -67,6 +68,11 @@ export class Namespace extends Keyspace implements Keys {
     fullPrefixes.set(this, toFullKey(parent, this.#prefix));
   }
 
+  /**
+   * Returns a namespace inside this one, whose prefix follows this prefix.
+   *
+   * @throws A `TypeError` for an empty prefix.
+   */
   namespace(prefix: Data): Namespace {
     return new Namespace(this, prefix);
   }

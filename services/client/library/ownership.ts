@@ -15,8 +15,9 @@ import { describeHolder, isCandidate } from './holder.js';
 import type { Leases } from './leases.js';
 import type { CallOptions, Compare, Data, KeptAlive, Keys, KeySelector, LeaseId } from './types.js';
 
+/** The options of `lock`, `tryLock` and `campaign`. */
 export interface LockOptions {
-  /** If this program dies, the next candidate wins after this many seconds. The default is 10. */
+  /** If this program dies, the next candidate wins after this many whole seconds. The default is 10. */
   readonly ttl?: number | undefined;
   /** The timeout for the wait, in milliseconds. Default: no limit, once the client has connected. */
   readonly timeoutMs?: number | undefined;
@@ -47,11 +48,17 @@ export interface Ownership extends AsyncDisposable {
   /**
    * Lets the next candidate win. It is idempotent, and does nothing after the client's `close`. If it rejects, the
    * ownership ends after its time to live.
+   *
+   * @throws Only the {@link RelevoError | errors of every call}.
    */
   release(options?: CallOptions): Promise<void>;
 }
 
-/** The argument of the function `work` in `lock(name, work)`. The lock is released when `work` has ended. */
+/**
+ * The argument of the function `work` in `lock(name, work)`. The lock is released when `work` has ended.
+ *
+ * @interface
+ */
 export type HeldLock = Omit<Ownership, 'release' | keyof AsyncDisposable>;
 
 /** The client to use, the name of the lock or election, and the value of the candidate's key. */

@@ -86,7 +86,22 @@ export type RelevoClient = Pick<Relevo, keyof Relevo>;
 
 /**
  * A client of one cluster. Calls that are in flight at the same time have no guaranteed order: await a call before you
- * start the next one. Methods reject with a `RelevoError`, or with a `TypeError` for an invalid argument.
+ * start the next one.
+ *
+ * A `ttl` is in seconds, and a name that ends with `Ms` is in milliseconds. By default, a call times out after 30 s, a
+ * read is linearizable, and a write is applied once, also during a failover.
+ *
+ * Methods reject with a `TypeError` for an invalid argument, or with a {@link RelevoError}, which lists the codes that
+ * every call can get. Each method names its further codes.
+ *
+ * @example
+ * ```ts
+ * import { Relevo } from 'relevo';
+ *
+ * const relevo = new Relevo('127.0.0.1:2379');
+ * await relevo.put('greeting', 'hello');
+ * await relevo.close();
+ * ```
  */
 export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   static {
@@ -95,7 +110,9 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     checkArguments(this.prototype, CLOSE_SIGNATURES);
   }
 
+  /** Grants, renews and revokes leases. */
   readonly lease: Leases;
+  /** Manages users, roles and permissions. */
   readonly auth: Auth;
   /** @internal */
   readonly cluster: ClusterCalls;
@@ -110,11 +127,22 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
    * Creates a client, which needs no server yet. It connects and logs in at its first call. If that fails, only the
    * waiting calls fail, and the next call tries again. From its first call until `close`, it keeps the process alive.
    *
-   * The endpoints are proxies or nodes: `host[:port]`, a URL, or only a port for this machine. Several endpoints are
-   * given as a list, or separated by commas. The first endpoint is tried first. When a connection breaks, the next
-   * endpoint is tried. Throws a `TypeError` for an invalid argument, a `TlsProblem` for an invalid TLS file, or a
-   * `RelevoError` with the code `plaintext` if an endpoint needs TLS. An endpoint that is `undefined` fails each call
-   * instead, so that a program can be built without its environment variables.
+   * The endpoints are proxies or nodes: `host[:port]`, a URL, or only a port for this machine. The default port is
+   * 2379. Several endpoints are given as a list, or separated by commas. The first endpoint is tried first. When a
+   * connection breaks, the next endpoint is tried. An endpoint that is `undefined` fails each call, but not the
+   * constructor, so that a program can be built without its environment variables.
+   *
+   * @throws `plaintext` if an endpoint needs TLS. A `TypeError` for an invalid argument. An `Error` with the name
+   * `TlsProblem` for an invalid TLS file.
+   * @example
+   * ```ts
+   * import { Relevo } from 'relevo';
+   *
+   * export const relevo = new Relevo(['https://proxy-1:2379', 'https://proxy-2:2379'], {
+   *   tls: { directory: 'certs/clients/app' },
+   *   user: { name: 'app', password: process.env['APP_PASSWORD'] ?? '' },
+   * });
+   * ```
    */
   constructor(
     endpoints: string | undefined | readonly (string | undefined)[],
@@ -146,8 +174,17 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   /**
-   * Like `new Relevo`, but connects and logs in at once, for a program that should fail early. If that fails, it
-   * rejects with a `RelevoError`, and leaves nothing open.
+   * Like `new Relevo`, but connects and logs in at once, for a program that should fail early. If that fails, it leaves
+   * nothing open.
+   *
+   * @throws `timeout` if no endpoint answers within `timeoutMs` (default 30,000). `wrong-cluster` if all endpoints
+   * reject this client. `login-failed` for a wrong user or password. It can also fail like the constructor.
+   * @example
+   * ```ts
+   * import { Relevo } from 'relevo';
+   *
+   * const relevo = await Relevo.connect('127.0.0.1:2379', { timeoutMs: 5_000 });
+   * ```
    */
   static async connect(
     endpoints: string | readonly string[],
@@ -199,7 +236,18 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     return this.#calls.login?.token;
   }
 
-  /** Writes one key. */
+  /**
+   * Writes one key. The key becomes permanent, unless you give `ttl` (in seconds), `lease` or `keepLease`.
+   *
+   * @throws `too-large` if the request exceeds the setting `MAX_REQUEST_BYTES` (default 1.5 MiB). `no-space` if the
+   * store is full. `lease-not-found` if `lease` has ended. `lease-ttl-too-large` for a `ttl` above 9 billion seconds.
+   * `key-not-found` for `keepLease` on a missing key. `not-owner` if the option `lock` is no longer held.
+   * @example
+   * ```ts
+   * await relevo.put('greeting', 'hello');
+   * await relevo.put('session/7', 'ada', { ttl: 1800 }); // expires in 30 minutes
+   * ```
+   */
   put(key: Data, value: Value, options: PutOptions = {}): Promise<PutResult> {
     try {
       if (options.ttl !== undefined) return this.#putWithTtl(copyData(key), value, options);
@@ -237,7 +285,17 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     return { ...result, step: result.response.responses[0] };
   }
 
-  /** Reads one key. Resolves with null if it does not exist. */
+  /**
+   * Reads one key. Resolves with null if it does not exist. By default, the read sees every write that was acknowledged
+   * before it.
+   *
+   * @throws `revision-compacted` or `revision-in-future` if the option `revision` is outside the history.
+   * @example
+   * ```ts
+   * const pair = await relevo.get('greeting');
+   * console.log(pair?.text ?? 'not set');
+   * ```
+   */
   get(key: Data, options: ReadOptions = {}): Promise<Pair | null> {
     try {
       const request = { key: toWireBytes(key), revision: options.revision };
@@ -247,7 +305,15 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     }
   }
 
-  /** Like `get`, but also returns the revision of the store and the node that answered. */
+  /**
+   * Like `get`, but also returns the revision of the store and the node that answered.
+   *
+   * @throws The errors of {@link Relevo.get | get}.
+   * @example
+   * ```ts
+   * const { pair, revision, servedBy } = await relevo.getWithMeta('greeting');
+   * ```
+   */
   async getWithMeta(key: Data, options: ReadOptions = {}): Promise<GetResult> {
     const request = { key: toWireBytes(key), revision: options.revision };
     const { response, metadata } = await callMethod(this.#calls, 'Range', request, options);
@@ -255,7 +321,20 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     return { revision, servedBy, linearizable, pair: firstPair(response) };
   }
 
-  /** Reads keys, all at one revision. Without `sortBy`, they come in the order of their bytes. */
+  /**
+   * Lists the keys with a prefix or in a range, with their values, all at one revision. By default, there is no limit,
+   * and the keys come in the order of their bytes.
+   *
+   * @throws `revision-compacted` or `revision-in-future` if the option `revision` is outside the history.
+   * @example
+   * ```ts
+   * const { pairs, more } = await relevo.range({ prefix: 'shop/' }, { limit: 100 });
+   * for (const pair of pairs) console.log(pair.keyText, pair.text);
+   *
+   * // The next page begins after the last key. '0' is the character after '/'.
+   * if (more) await relevo.range({ key: `${pairs.at(-1)?.keyText}\0`, end: 'shop0' }, { limit: 100 });
+   * ```
+   */
   async range(selector: KeySelector, options: RangeOptions = {}): Promise<RangeResult> {
     const { onPart } = options;
     const onMessage: MessageReader = (message, isFirst) =>
@@ -274,7 +353,17 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     return { revision, servedBy, linearizable, pairs, more: response.more, count: response.count };
   }
 
-  /** Deletes one key, or all selected keys in one revision. */
+  /**
+   * Deletes one key, or all selected keys in one revision. A missing key is no error: `deleted` is then 0.
+   *
+   * @throws `not-owner` if the option `lock` is no longer held. A `TypeError` for an empty prefix: to delete all keys,
+   * use `{ all: true }`.
+   * @example
+   * ```ts
+   * await relevo.delete('greeting');
+   * const { deleted } = await relevo.delete({ prefix: 'shop/' });
+   * ```
+   */
   async delete(selector: Data | KeySelector, options: DeleteOptions = {}): Promise<DeleteResult> {
     const request = deleteRequest(toSelector(selector), options);
     if (options.lock !== undefined) {
@@ -297,7 +386,23 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     return { ...metadata, ...toDeleteResult(response) };
   }
 
-  /** Runs a transaction atomically. A transaction without writes is sent as a read. */
+  /**
+   * Runs a transaction atomically. A transaction without writes is sent as a read. A compare that does not hold is no
+   * error: `failure` runs, and `succeeded` is false.
+   *
+   * @throws `too-many-operations` if a list exceeds the setting `MAX_TXN_OPS` (default 128). `duplicate-key` if a
+   * branch puts a key twice, or puts and deletes it. Its operations can also fail like {@link put} and {@link range}.
+   * @example
+   * ```ts
+   * const { succeeded } = await relevo.txn({
+   *   compares: [{ key: 'inbox/1', target: 'value', result: 'equal', value: 'hello' }],
+   *   success: [
+   *     { kind: 'delete', key: 'inbox/1' },
+   *     { kind: 'put', key: 'archive/1', value: 'hello' },
+   *   ],
+   * });
+   * ```
+   */
   async txn(txn: Txn, options: TxnOptions = {}): Promise<TxnResult> {
     const { response, metadata } = await callWithPairs(
       this.#calls,
@@ -309,24 +414,51 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   /**
-   * Streams the changes of the selected keys: `for await (const { changes } of client.watch({ prefix: 'a/' }))`. The
-   * watch resumes after a failover, so each change comes once and in order. The watch ends with `break`, with its
-   * signal, or when the client closes. Throws a `RelevoError` with the code `revision-compacted` if you read more
-   * slowly than old revisions are removed (docs/decisions.md#history). It waits through an outage, but throws `timeout`
-   * like any call if the client has never connected.
+   * Streams the changes of the selected keys, by default from the next revision on. The watch waits through an outage,
+   * and resumes after a failover, so each change comes once and in order. It ends with `break`, with its signal, or
+   * when the client closes.
+   *
+   * @throws The loop throws `revision-compacted` if `from` is too old, or if you read more slowly than old revisions
+   * are removed. It throws `cluster-replaced` after a restore, and `timeout` if the client has never connected.
+   * @example
+   * ```ts
+   * for await (const { changes } of relevo.watch({ prefix: 'jobs/' })) {
+   *   for (const change of changes) console.log(change.kind, change.keyText, change.text);
+   * }
+   * ```
    */
   watch(selector: Data | KeySelector, options: WatchOptions = {}): Watcher {
     return new Watch(this.#calls, toSelector(selector), options);
   }
 
-  /** Reads the changes of one key that are not compacted yet. */
+  /**
+   * Reads the changes of one key that are not compacted yet. By default, it returns the newest 1,000, and takes at most
+   * 30 s, even if the client has a longer timeout.
+   *
+   * @throws Only the {@link RelevoError | errors of every call}.
+   * @example
+   * ```ts
+   * const { changes } = await relevo.history('greeting', { limit: 10 });
+   * for (const change of changes) console.log(change.revision, change.kind, change.text);
+   * ```
+   */
   history(key: Data, options: HistoryOptions = {}): Promise<KeyHistory> {
     const { from: _from, limit: _limit, ...callOptions } = options;
     const copy = copyData(key);
     return readHistory(this.#calls, copy, () => this.getWithMeta(copy, callOptions), options);
   }
 
-  /** Reads when these revisions were written, and by whom. In front of etcd, it rejects with `unimplemented`. */
+  /**
+   * Reads when these revisions were written, and by whom.
+   *
+   * @throws `unimplemented` in front of etcd.
+   * @example
+   * ```ts
+   * const { changes } = await relevo.history('greeting');
+   * const { stamps } = await relevo.describeRevisions(changes);
+   * for (const { revision, time, user } of stamps) console.log(revision, time, user);
+   * ```
+   */
   describeRevisions(
     revisions: readonly RevisionKey[],
     options: CallOptions = {},
@@ -335,27 +467,49 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   /**
-   * Finds the revision that was the newest at this time. Rejects with `revision-compacted` if the history does not go
-   * back that far, and with `unimplemented` in front of etcd.
+   * Finds the revision that was the newest at this time, by the leader's clock.
+   *
+   * @throws `revision-compacted` if the history does not go back that far. `unimplemented` in front of etcd.
+   * @example
+   * ```ts
+   * const revision = await relevo.revisionAt(new Date(Date.now() - 60_000));
+   * const aMinuteAgo = await relevo.get('greeting', { revision });
+   * ```
    */
   async revisionAt(time: Date, options: CallOptions = {}): Promise<number> {
     const request = { timeMs: time.getTime() };
     return (await callMethod(this.#calls, 'FindRevision', request, options)).response.revision;
   }
 
-  /** Returns a view of the keys with this prefix. It shares this connection, and is not a security boundary. */
+  /**
+   * Returns a view of the keys with this prefix. It shares this connection, and is not a security boundary.
+   *
+   * @throws A `TypeError` for an empty prefix.
+   * @example
+   * ```ts
+   * const shop = relevo.namespace('shop/');
+   * await shop.put('tea', 3); // writes shop/tea
+   * ```
+   */
   namespace(prefix: Data): Namespace {
     return new Namespace(this, prefix);
   }
 
   /**
-   * Ends the watches and the waits for locks at once, and aborts `lock.signal` of each lock. Then it waits
-   * for the functions of `lock`, which may still make calls, and for the calls and updates that have begun.
-   * Only then does it release the locks and leaderships, and close the connection. Keep-alives continue until then,
-   * and leases from `lease.grant` stay.
+   * Ends the watches and the waits for locks at once, and aborts `lock.signal` of each lock. Then it waits for the
+   * functions of `lock`, which may still make calls, and for the calls and updates that have begun. Only then does it
+   * release the locks and leaderships, and close the connection. Keep-alives continue until then, and leases from
+   * `lease.grant` stay.
    *
    * Closing takes at most `timeoutMs` (default 5,000; `Infinity` for no limit). A lock that is not released by then
    * expires after its time to live. If `close` is called several times, the latest deadline applies to all callers.
+   * Later calls of other methods reject with `closed`.
+   *
+   * @throws Only a `TypeError` for an invalid `timeoutMs`.
+   * @example
+   * ```ts
+   * process.once('SIGTERM', () => void relevo.close(10_000));
+   * ```
    */
   close(timeoutMs: number = CLOSE_TIMEOUT_MS): Promise<void> {
     const { functions, release } = this.locks.close();
@@ -367,6 +521,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     return this.#calls.close(timeoutMs, release, work);
   }
 
+  /** Calls {@link close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

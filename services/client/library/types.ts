@@ -32,21 +32,26 @@ export type TlsFiles =
       readonly key?: string | null | undefined;
     };
 
+/** The options of `new Relevo`. */
 export interface ClientOptions {
   /** The default timeout of a call, in milliseconds. Default 30,000. */
   readonly timeoutMs?: number | undefined;
-  /** Identifies this client in the logs of the server. */
+  /** Identifies this client in the logs of the server. Default: `relevo client`. */
   readonly name?: string | undefined;
   /** The id or the name of the cluster that must answer. If it is left out, any cluster may answer. */
   readonly clusterId?: string | undefined;
-  /** The files for TLS. Without this option, connections are not encrypted. */
+  /** The files for TLS. Without this option, only endpoints with `https://` are encrypted. */
   readonly tls?: TlsFiles | undefined;
-  /** Allows connections without TLS to other machines. Anyone on the network path can then read and change the data. */
+  /**
+   * Allows connections without TLS to other machines. Anyone on the network path can then read and change the data.
+   * Default: false.
+   */
   readonly plaintext?: boolean | undefined;
   /** The user of all requests. Needed if the cluster has authentication enabled. */
   readonly user?: User | undefined;
 }
 
+/** The options of {@link Relevo.connect}. */
 export interface ConnectOptions extends ClientOptions {
   /** Cancels the wait for the first connection, which otherwise takes up to `timeoutMs`. */
   readonly signal?: AbortSignal | undefined;
@@ -59,21 +64,28 @@ export interface ConnectOptions extends ClientOptions {
  */
 export type Consistency = 'linearizable' | 'stale';
 
+/** The name and the password with which a client logs in. */
 export interface User {
   readonly name: string;
   readonly password: string;
 }
 
+/** Limits how long a call may take. */
 export interface CallOptions {
   /**
    * The call fails after this many milliseconds. The outcome of the error says whether the call may have taken effect.
+   * Default: the client's `timeoutMs`, which is 30,000 unless you set it. It must be above 0, and at most 24 days.
    */
   readonly timeoutMs?: number | undefined;
-  /** Ends the call like a timeout. If the signal is aborted before the call, nothing is sent. */
+  /**
+   * Ends the call like a timeout, with the code `cancelled`. If the signal is aborted before the call, nothing is sent.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Chooses which state a read sees. */
 export interface ReadOptions extends CallOptions {
+  /** Default: `linearizable`. */
   readonly consistency?: Consistency | undefined;
   /**
    * The answer comes from at least this revision. With `stale`, a client then reads its own writes also at
@@ -84,16 +96,21 @@ export interface ReadOptions extends CallOptions {
   readonly revision?: number | undefined;
 }
 
+/** Controls how a write is retried. */
 export interface WriteOptions extends CallOptions {
   /**
    * The id of a write whose outcome was unknown; see `RelevoError.requestId`. The call repeats
    * this write, which happens at most once, and returns its answer. The operation must be the same.
    */
   readonly requestId?: string | undefined;
-  /** Sends the write without a session. If the connection breaks, the outcome is unknown, and no retry is safe. */
+  /**
+   * Sends the write without a session. If the connection breaks, the outcome is unknown, and no retry is safe. Default:
+   * false.
+   */
   readonly once?: boolean | undefined;
 }
 
+/** The options of a write that a lock can guard. */
 export interface GuardedOptions extends WriteOptions {
   /** Writes only while this lock is held. Otherwise the call rejects with the code `not-owner`. */
   readonly lock?: { readonly isOwner: Compare } | undefined;
@@ -110,18 +127,24 @@ export interface ModifyOptions extends GuardedOptions {
   readonly lease?: LeaseId | undefined;
 }
 
+/** The options of {@link Relevo.put}. Without `ttl`, `lease` or `keepLease`, the key becomes permanent. */
 export interface PutOptions extends ModifyOptions {
-  /** The key keeps the lease that it has. The call is refused if the key does not exist. */
+  /** The key keeps the lease that it has. The call is refused if the key does not exist. Default: false. */
   readonly keepLease?: boolean | undefined;
-  /** Return the previous pair. */
+  /** Return the previous pair. Default: false. */
   readonly returnPrevious?: boolean | undefined;
 }
 
-/** The timeout and the signal apply to the whole update, with all its attempts. */
+/**
+ * The timeout and the signal apply to the whole update, with all its attempts.
+ *
+ * @interface
+ */
 export type UpdateOptions = Omit<ModifyOptions, 'requestId' | 'once'>;
 
+/** The options of {@link Relevo.delete}. */
 export interface DeleteOptions extends GuardedOptions {
-  /** Return the deleted pairs. */
+  /** Return the deleted pairs. Default: false. */
   readonly returnPrevious?: boolean | undefined;
 }
 
@@ -131,18 +154,23 @@ export type KeySelector =
   | { readonly prefix: Data }
   | { readonly all: true };
 
+/** Chooses which pairs a range returns, and their order. */
 export interface RangeView {
   /** The maximum number of pairs. The default, 0, means no limit. */
   readonly limit?: number | undefined;
+  /** Leaves out the values. Default: false. */
   readonly keysOnly?: boolean | undefined;
+  /** Returns `count`, but no pairs. Default: false. */
   readonly countOnly?: boolean | undefined;
   /** The default is `key`. */
   readonly sortBy?: 'key' | 'version' | 'createRevision' | 'modRevision' | 'value' | undefined;
+  /** Reverses the order. Default: false. */
   readonly descending?: boolean | undefined;
   /** Leaves out the keys that were created after this revision. `count` still includes them. */
   readonly maxCreateRevision?: number | undefined;
 }
 
+/** The options of {@link Relevo.range}. */
 export interface RangeOptions extends ReadOptions, RangeView {
   /**
    * Gets the pairs in parts as they arrive, so that a range of any size needs little memory. The result then has no
@@ -152,15 +180,16 @@ export interface RangeOptions extends ReadOptions, RangeView {
   readonly onPart?: ((part: RangePart) => void | Promise<void>) | undefined;
 }
 
+/** The options of {@link Relevo.watch}. */
 export interface WatchOptions {
   /**
    * The first revision whose changes you want; the default is the next revision. With the revision of a read plus 1,
    * you miss no change after that read.
    */
   readonly from?: number | undefined;
-  /** Also return the pairs before the changes. */
+  /** Also return the pairs before the changes. Default: false. */
   readonly previous?: boolean | undefined;
-  /** Returns only this kind of change. */
+  /** Returns only this kind of change. Default: both kinds. */
   readonly only?: 'puts' | 'deletes' | undefined;
   /** Ends the watch. */
   readonly signal?: AbortSignal | undefined;
@@ -183,6 +212,7 @@ export type Change = {
   readonly keyText: string;
   /** The revision of this change. */
   readonly revision: number;
+  /** The pair before this change, or null for a new key. A watch sets it only with the option `previous`. */
   readonly previous: Pair | null;
   /** The kind and the key, such as `put jobs/1`. */
   toString(): string;
@@ -191,6 +221,7 @@ export type Change = {
   | { readonly kind: 'delete'; readonly text?: undefined }
 );
 
+/** The options of {@link Relevo.history}. */
 export interface HistoryOptions extends CallOptions {
   /** The first revision whose changes you want. Default: as far back as possible. */
   readonly from?: number | undefined;
@@ -223,6 +254,7 @@ export interface RevisionKey {
   readonly key?: Data;
 }
 
+/** When a revision was written, and by whom. */
 export interface RevisionStamp {
   readonly revision: number;
   /** The time by the leader's clock. Null if the time is unknown, as for a compacted revision. */
@@ -233,6 +265,7 @@ export interface RevisionStamp {
   readonly user: string | null;
 }
 
+/** The result of {@link Relevo.describeRevisions}. */
 export interface RevisionStamps {
   /** The newest revision. */
   readonly revision: number;
@@ -264,7 +297,9 @@ export interface Pair {
   readonly keyText: string;
   /** The value as text, like `keyText`. Decoded on each access. */
   readonly text: string;
+  /** The revision that created the key. */
   readonly createRevision: number;
+  /** The revision that last changed the key. */
   readonly modRevision: number;
   /** The number of changes since the key was created; 1 for a new key. */
   readonly version: number;
@@ -303,17 +338,20 @@ export interface Written extends Served {
   readonly pairsOmitted?: true;
 }
 
+/** The result of {@link Relevo.put}. */
 export interface PutResult extends Written {
   /** The pair before the write. It is set only with `returnPrevious`, and only if the key existed. */
   readonly previous?: Pair;
 }
 
-/** Times to live are in seconds. */
+/** A lease, with its id. */
 export interface Lease {
   readonly lease: LeaseId;
+  /** The granted time to live, in seconds. */
   readonly ttl: number;
 }
 
+/** The options of {@link Leases.grant}. */
 export interface GrantOptions extends WriteOptions {
   /** The id of the new lease. With the default, 0, the cluster chooses the id. */
   readonly lease?: LeaseId | undefined;
@@ -322,6 +360,7 @@ export interface GrantOptions extends WriteOptions {
 /** `ttl` may be longer than requested, because a lease must outlive an election. */
 export interface LeaseGranted extends Written, Lease {}
 
+/** The result of {@link Leases.timeToLive}. */
 export interface LeaseStatus {
   readonly lease: LeaseId;
   /** The seconds that are left. */
@@ -343,6 +382,7 @@ export interface KeptAlive extends Disposable {
   readonly ended: Promise<RelevoError | null>;
 }
 
+/** The result of {@link Relevo.range}. */
 export interface RangeResult extends Served {
   readonly pairs: readonly Pair[];
   /** Whether there are more pairs than `limit`. */
@@ -351,12 +391,15 @@ export interface RangeResult extends Served {
   readonly count: number;
 }
 
+/** The result of {@link Relevo.delete}. */
 export interface DeleteResult extends Written {
+  /** The number of deleted keys. */
   readonly deleted: number;
   /** The deleted pairs. The list is empty without `returnPrevious`. */
   readonly previous: readonly Pair[];
 }
 
+/** The result of {@link Relevo.txn}. */
 export interface TxnResult extends Written {
   /** Whether all compares held. */
   readonly succeeded: boolean;
@@ -366,21 +409,31 @@ export interface TxnResult extends Written {
 
 /** The changes of a watch. `return`, `break` and `await using` end the watch. */
 export interface Watcher extends AsyncIterableIterator<Changes, undefined>, AsyncDisposable {
+  /** Ends the watch, and drops the changes that you have not read. It never rejects. */
   return(): Promise<IteratorResult<Changes, undefined>>;
 }
 
-/** The basic methods of a client and of a namespace. `Relevo` describes them. */
+/** The basic methods of a client and of a namespace. */
 export interface Keys {
+  /** Writes one key. {@link Relevo.put} has the defaults and the errors. */
   put(key: Data, value: Value, options?: PutOptions): Promise<PutResult>;
+  /** Reads one key. {@link Relevo.get} has the defaults and the errors. */
   get(key: Data, options?: ReadOptions): Promise<Pair | null>;
+  /** Reads one key, and the revision of the store. {@link Relevo.getWithMeta} has the defaults and the errors. */
   getWithMeta(key: Data, options?: ReadOptions): Promise<GetResult>;
+  /** Lists keys. {@link Relevo.range} has the defaults and the errors. */
   range(selector: KeySelector, options?: RangeOptions): Promise<RangeResult>;
+  /** Deletes keys. {@link Relevo.delete} has the defaults and the errors. */
   delete(selector: Data | KeySelector, options?: DeleteOptions): Promise<DeleteResult>;
+  /** Runs a transaction. {@link Relevo.txn} has the defaults and the errors. */
   txn(txn: Txn, options?: TxnOptions): Promise<TxnResult>;
+  /** Streams changes. {@link Relevo.watch} has the defaults and the errors. */
   watch(selector: Data | KeySelector, options?: WatchOptions): Watcher;
+  /** Reads the changes of one key. {@link Relevo.history} has the defaults and the errors. */
   history(key: Data, options?: HistoryOptions): Promise<KeyHistory>;
 }
 
+/** The result of {@link Relevo.getWithMeta}. */
 export interface GetResult extends Served {
   /** The pair is null if the key does not exist, which is not the same as an empty value. */
   readonly pair: Pair | null;
@@ -401,6 +454,7 @@ export type Compare = KeySelector & {
     | { readonly target: 'value'; readonly value: Data }
   );
 
+/** One step of a transaction. Its fields mean the same as in `put`, `range`, `delete` and `txn`. */
 export type TxnOperation =
   | {
       readonly kind: 'put';
@@ -421,6 +475,7 @@ export interface Txn {
   readonly failure?: readonly TxnOperation[] | undefined;
 }
 
+/** The result of one step of a transaction, with the `kind` of that step. */
 export type TxnOperationResult =
   | { readonly kind: 'put'; readonly previous?: Pair }
   | ({ readonly kind: 'range' } & Omit<RangeResult, keyof Served>)
@@ -429,7 +484,9 @@ export type TxnOperationResult =
 
 /** `consistency` and `minRevision` apply only to a read-only transaction. */
 export interface TxnOptions extends WriteOptions {
+  /** Default: `linearizable`. */
   readonly consistency?: Consistency | undefined;
+  /** See {@link ReadOptions.minRevision}. */
   readonly minRevision?: number | undefined;
 }
 
@@ -441,6 +498,7 @@ export interface Peer {
   readonly clusterId: string;
 }
 
+/** What a permission allows. */
 export type Access = 'read' | 'write' | 'read-write';
 
 /**
@@ -452,12 +510,15 @@ export interface Permission {
   readonly access: Access;
 }
 
+/** The options of {@link Auth.status}. */
 export interface AuthOptions extends CallOptions {
+  /** Default: `linearizable`. */
   readonly consistency?: Consistency | undefined;
-  /** Also returns the password hashes, for a backup. This needs the role root. */
+  /** Also returns the password hashes, for a backup. This needs the role root. Default: false. */
   readonly secrets?: boolean | undefined;
 }
 
+/** The result of {@link Auth.status}. */
 export interface AuthStatus {
   readonly enabled: boolean;
   /** Each change of the users or roles increases this number. */

@@ -38,6 +38,12 @@ void Relevo.connect(ENDPOINT).then(async (relevo) => {
 });
 `;
 
+/** The variables that an example in a docstring may use without declaring them. */
+const EXAMPLE_GLOBALS = `
+declare const relevo: import('relevo').Relevo;
+declare const cluster: import('relevo/testing').TestCluster;
+`;
+
 let project: string;
 let endpoint: string;
 
@@ -62,6 +68,15 @@ function runAlone(bundle: string): string {
 const tool = (path: string): string => join(ROOT, 'node_modules', path);
 const installed = (path: string): string =>
   readFileSync(join(project, 'node_modules/relevo', path), 'utf8');
+
+/** Returns the code of each example in the docstrings of the installed types. */
+function docstringExamples(): string[] {
+  const types = installed('lib/api/index.d.mts') + installed('lib/api/testing.d.mts');
+  const text = types.replaceAll(/^[\t ]*\* ?/gm, '');
+  const examples = [...text.matchAll(/^@example\n```ts\n(.*?)^```/gms)];
+  expect(examples).toHaveLength(types.split('@example').length - 1);
+  return examples.map(([, code = '']) => code);
+}
 
 describe('the package', () => {
   beforeAll(() => void (project = sharedProject()), INSTALL_MS_MAX);
@@ -126,7 +141,7 @@ describe('the package', () => {
     expect(installed('LICENCES.txt')).toContain('Copyright 2008 Google Inc.');
   });
 
-  test('a strict TypeScript project can import and require it', () => {
+  test('a strict TypeScript project can import and require it, and compiles its examples', () => {
     const compilerOptions = {
       module: 'node16',
       target: 'es2022',
@@ -141,6 +156,12 @@ describe('the package', () => {
     const testing = "export { startCluster, type TestCluster } from 'relevo/testing';";
     write('module.mts', MODULE + testing);
     write('common.cts', APP + testing);
+
+    const examples = docstringExamples();
+    expect(examples.length).toBeGreaterThanOrEqual(20);
+    write('example-globals.d.ts', EXAMPLE_GLOBALS);
+    for (const [index, code] of examples.entries()) write(`example-${index}.mts`, code);
+
     expect(run(tool('typescript/bin/tsc'))).toBe('');
     expect(run('out/module.mjs')).toBe('hello refused hello\n');
     expect(run('out/common.cjs')).toBe('hello\n');

@@ -1,0 +1,45 @@
+/** Generates docs/commands.md from the output of `help`, so that the page and the program always agree. */
+import { GROUPS, COMMANDS } from '#services/client/cli/commands/index.js';
+import { Connections } from '#services/client/cli/connections.js';
+import { runCommand } from '#services/client/cli/run-command.js';
+import { terminalEnvironment } from '#services/client/cli/terminal.js';
+
+const INTRODUCTION = `<!-- npm run generate writes this page from the output of help. -->
+
+# Commands
+
+Type a command at the prompt, or after \`relevo\` in a shell. In a clone, use \`npm run client --\` instead of \`relevo\`.`;
+
+const terminal = terminalEnvironment();
+
+export async function commandsPage(): Promise<string> {
+  const parts = [INTRODUCTION];
+  for (const { title, rows } of GROUPS) {
+    parts.push(`## ${title}`);
+    for (const [{ name }, , summary] of rows)
+      parts.push(`### ${name}: ${summary}`, codeBlock(await helpFor(name)));
+  }
+
+  const [, options = '', , exitCodes = ''] = (await helpFor('all')).split(
+    /^(?:Options|Commands|Exit codes):\n/m,
+  );
+  parts.push('## Common options', codeBlock(options), '## Exit codes', codeBlock(exitCodes));
+  return `${parts.join('\n\n')}\n`;
+}
+
+const codeBlock = (text: string): string => `\`\`\`text\n${text.trimEnd()}\n\`\`\``;
+
+async function helpFor(name: string): Promise<string> {
+  const texts: string[] = [];
+  const stdout = { write: (text: string) => void texts.push(text), isTerminal: false, columns: 80 };
+  const cli = { ...terminal, stdout };
+  const { signal } = new AbortController();
+  await runCommand(['help', name], {
+    cli,
+    connections: new Connections(cli),
+    commands: COMMANDS,
+    signal,
+    summary: '',
+  });
+  return texts.join('');
+}

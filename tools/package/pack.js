@@ -37,9 +37,10 @@ const files = [
   // The threads that check passwords load it by its name (services/leader/process/password-threads.ts).
   file('node_modules/bcryptjs/umd/index.js', 'lib/node_modules/bcryptjs/index.js'),
   { name: 'package.json', data: `${JSON.stringify(manifest(), null, 2)}\n` },
-  file('README.md'),
+  file('tools/package/README.md', 'README.md'),
   file('LICENSE'),
   file('.env.example'),
+  file('docs/commands.md'),
   file('docs/settings.md'),
   ...tree('proto', 'proto', '.proto'),
   ...BUNDLED_PROTOS.flatMap(([from, to]) => tree(from, to, '.proto')),

@@ -5,9 +5,12 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import process from 'node:process';
 import { build } from 'esbuild';
-import { Application, JSX, PageEvent, ReflectionGroup } from 'typedoc';
-import { findDeadLinks, linkToSources, withoutEmptyLinks } from './links.js';
+import { Application, JSX, MarkdownEvent, PageEvent, ReflectionGroup } from 'typedoc';
+import { findDeadLinks, finishLinks, linkToSources } from './links.js';
 import { sectionsOf } from './sections.js';
+
+/** The manual may replace the standalone page on a web host. Shared links to that page then lead to the course. */
+const FORWARD = `if (/[#&](s=|lesson=|lessons)/.test(location.hash)) location.replace('course/index.html' + location.hash)`;
 
 const app = await Application.bootstrap();
 const out = app.options.getValue('out');
@@ -19,9 +22,18 @@ groupPages();
 linkToSources(project, process.env.GITHUB_REPOSITORY);
 app.validate(project);
 
+// TypeDoc would colour a block without a language, such as a command's output, as TypeScript.
+const markPlainBlocks = (event) => {
+  event.parsedText = event.parsedText.replaceAll(
+    /```(.*)(\n[^]*?```)/g,
+    (_, language, rest) => `\`\`\`${language || 'text'}${rest}`,
+  );
+};
+app.renderer.on(MarkdownEvent.PARSE, markPlainBlocks, 1);
+
 const pages = [];
 app.renderer.on(PageEvent.END, (page) => {
-  page.contents = withoutEmptyLinks(page.contents);
+  page.contents = finishLinks(page.contents);
   pages.push(page);
 });
 app.renderer.hooks.on('sidebar.begin', (context) =>
@@ -30,6 +42,11 @@ app.renderer.hooks.on('sidebar.begin', (context) =>
     { href: context.relativeURL('course/index.html') },
     'The course: Raft in 15 minutes',
   ),
+);
+app.renderer.hooks.on('head.begin', ({ page }) =>
+  page.url === 'index.html'
+    ? JSX.createElement('script', null, JSX.createElement(JSX.Raw, { html: FORWARD }))
+    : null,
 );
 await app.generateDocs(project, out);
 await replaceSearch();

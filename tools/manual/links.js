@@ -17,7 +17,12 @@ export function linkToSources(project, repository) {
   }
 }
 
-export const withoutEmptyLinks = (html) => html.replaceAll(/<a href="">(.*?)<\/a>/gs, '$1');
+/** An empty link becomes plain text. A link to the README names index.html, because only a web server would add that. */
+export function finishLinks(html) {
+  return html
+    .replaceAll(/<a href="">(.*?)<\/a>/gs, '$1')
+    .replaceAll(/<a href="\.\.?\/(?=[#"])/g, '$&index.html');
+}
 
 /** Returns a message for each link to a missing file or anchor. It does not follow links to other sites. */
 export function findDeadLinks(pages) {

@@ -14,6 +14,10 @@ export function startSearch(sections) {
   // TypeDoc loads this script asynchronously, so the dialog may not exist yet.
   addEventListener('load', () => {
     document.querySelector('#tsd-search-input').addEventListener('input', showResults);
+    // A result on the same page loads nothing, so the dialog would stay in front of it.
+    document.querySelector('#tsd-search-results').addEventListener('click', () => {
+      document.querySelector('#tsd-search').dispatchEvent(new Event('cancel'));
+    });
     showResults();
   });
 }

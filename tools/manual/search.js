@@ -3,6 +3,24 @@ import lunr from 'lunr';
 
 const RESULTS_MAX = 12;
 const EXCERPT_WORDS = 30;
+/** The index has stems, so "transactio" must become shorter to find "transact". */
+const PREFIX_LETTERS_MAX = 6;
+
+/** Words that readers type, and the words that the pages and names have for them. */
+const SYNONYMS = new Map(
+  Object.entries({
+    maximum: 'max',
+    largest: 'max',
+    swap: 'cas',
+    txn: 'transaction',
+    price: 'cost',
+    forgot: 'lost',
+    forgotten: 'lost',
+    authentication: 'auth',
+    ssl: 'tls',
+    golang: 'go',
+  }),
+);
 
 /** `timeoutMs`, `RELEVO_TIMEOUT` and "timeouts" all contain the term "timeout". */
 function termsOf(text) {
@@ -11,7 +29,7 @@ function termsOf(text) {
       .replaceAll(/(?<=[a-z])(?=[A-Z][a-z])|&#?\w+;/g, ' ')
       .toLowerCase()
       .match(/[a-z\d]+/g) ?? [];
-  return words.map((word) => lunr.stemmer(new lunr.Token(word)).toString());
+  return words.map((word) => lunr.stemmer(new lunr.Token(SYNONYMS.get(word) ?? word)).toString());
 }
 
 /** Returns a function from a question to its best sections, each with an `excerpt` in HTML. */
@@ -34,7 +52,9 @@ export function createSearch(sections) {
     if (terms.length === 0) return [];
 
     // An unknown word may be one that the reader is still typing.
-    const patterns = terms.map((term) => (term in index.invertedIndex ? term : `${term}*`));
+    const patterns = terms.map((term) =>
+      term in index.invertedIndex ? term : `${term.slice(0, PREFIX_LETTERS_MAX)}*`,
+    );
     return index
       .query((query) => query.term(patterns))
       .map(({ ref, score, matchData }) => {
@@ -43,10 +63,16 @@ export function createSearch(sections) {
         return { ...sections[ref], found, score: score * found.length };
       })
       .sort((a, b) => b.score - a.score)
+      .filter(
+        (result, position, all) => all.findIndex((other) => isCopy(other, result)) === position,
+      )
       .slice(0, RESULTS_MAX)
       .map((result) => ({ ...result, excerpt: excerptOf(result) }));
   };
 }
+
+/** Many types inherit the same member. */
+const isCopy = (a, b) => a.title === b.title && a.lines.join() === b.lines.join();
 
 /** Quotes the line that has most of the found terms, and marks them. */
 function excerptOf({ lines, found }) {

@@ -2,7 +2,9 @@
 
 /** The pages for users come first. The other groups use the same words, but answer fewer questions. */
 const GROUP_BOOSTS = { Develop: 0.5, More: 0.5, 'Learn Raft': 0.7 };
-const REFERENCE_BOOST = 0.6;
+/** A docstring is short, which lunr rewards. Most interfaces only list options. */
+const CLASS_BOOST = 0.6;
+const TYPE_BOOST = 0.3;
 
 /** Returns { url, page, title, lines, boost } for each heading that has text. The texts are HTML without tags. */
 export function sectionsOf({ url, contents, model, project }) {
@@ -10,7 +12,8 @@ export function sectionsOf({ url, contents, model, project }) {
   if (url.startsWith('modules')) return [];
 
   const group = project.groups.find(({ children }) => children.includes(model));
-  const boost = model.isDeclaration() ? REFERENCE_BOOST : (GROUP_BOOSTS[group?.title] ?? 1);
+  const referenceBoost = url.startsWith('classes') ? CLASS_BOOST : TYPE_BOOST;
+  const boost = model.isDeclaration() ? referenceBoost : (GROUP_BOOSTS[group?.title] ?? 1);
   const body = contents.slice(
     contents.indexOf('<h1'),
     contents.indexOf('<div class="col-sidebar"'),

@@ -1,5 +1,5 @@
-# Publishes the playground and the lessons on GitHub Pages, when the owner starts it. This workflow has not run yet.
-name: playground
+# Publishes the manual and the course on GitHub Pages, when the owner starts it. This workflow has not run yet.
+name: manual
 on: workflow_dispatch
 permissions:
   contents: read
@@ -20,9 +20,9 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - run: npm run playground
+      - run: npm run docs
       - uses: actions/upload-pages-artifact@v4
         with:
-          path: dist/playground
+          path: results/manual
       - id: deployment
         uses: actions/deploy-pages@v4

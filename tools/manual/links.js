@@ -17,7 +17,7 @@ export function linkToSources(project, repository) {
   }
 }
 
-/** An empty link becomes plain text. A link to the README names index.html, because only a web server would add that. */
+/** An empty link becomes plain text. A link to the README names index.html, because only a web server adds that. */
 export function finishLinks(html) {
   return html
     .replaceAll(/<a href="">(.*?)<\/a>/gs, '$1')

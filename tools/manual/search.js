@@ -19,6 +19,8 @@ const SYNONYMS = new Map(
     authentication: 'auth',
     ssl: 'tls',
     golang: 'go',
+    // The stemmer would make "ad" of it.
+    adding: 'add',
   }),
 );
 

@@ -39,5 +39,5 @@ function linesOf(html) {
         .replaceAll(/\s+/g, ' ')
         .trim(),
     )
-    .filter((line) => line !== '');
+    .filter((line) => line !== '' && !line.startsWith('Inherited from'));
 }

@@ -53,7 +53,7 @@ export const auth = withSubcommands(
   {
     help: `
 auth enable SECRET      gives the user root this password, and from then on every request needs a user
-relevo --user root ...  asks for the password, and sends a command as this user (or set RELEVO_USER=root:SECRET)
+--user root             asks for the password, and sends a command as this user (or set RELEVO_USER=root:SECRET)
 Give - as the password to read it from standard input.`,
   },
 );

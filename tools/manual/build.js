@@ -7,6 +7,7 @@ import process from 'node:process';
 import { build } from 'esbuild';
 import { Application, JSX, MarkdownEvent, PageEvent, ReflectionGroup } from 'typedoc';
 import { findDeadLinks, finishLinks, linkToSources } from './links.js';
+import { hideInternals } from './reference.js';
 import { sectionsOf } from './sections.js';
 
 /** The manual may replace the standalone page on a web host. Shared links to that page then lead to the course. */
@@ -19,6 +20,7 @@ if (project === undefined) process.exit(1);
 
 namePages();
 groupPages();
+hideInternals(project);
 linkToSources(project, process.env.GITHUB_REPOSITORY);
 app.validate(project);
 

@@ -10,8 +10,11 @@ import { escapeControl } from '#core/text/safe-text.js';
 export type FailureOutcome = 'not-done' | 'refused' | 'unknown';
 
 /**
- * The codes of the server, and those of the library itself. [The table of error codes](../../../docs/errors.md) has
- * them all.
+ * The codes of the server, and those of the library itself. [The table of error codes](../../../docs/errors.md) says
+ * what to do about each one.
+ *
+ * @useDeclaredType
+ * @inline
  */
 export type RelevoErrorCode = ErrorCode | 'closed' | 'conflict' | 'not-owner' | 'plaintext';
 

@@ -171,7 +171,7 @@ export class LeaseCalls {
    * Lists all leases in the order in which they were granted. In front of etcd, they are sorted by id. Each `ttl` is
    * the granted time in seconds, not the remaining time.
    *
-   * @throws Only the {@link RelevoError | errors of every call}.
+   * @throws `permission-denied` if a lease has keys that the user may not read.
    */
   async list(options: CallOptions = {}): Promise<readonly Lease[]> {
     const leases: LeaseDescription[] = [];

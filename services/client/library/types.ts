@@ -470,8 +470,11 @@ export type TxnOperation =
 
 /** If all compares hold, `success` is carried out, else `failure`. All operations have the same revision. */
 export interface Txn {
+  /** The conditions. Default: none, so `success` runs. */
   readonly compares?: readonly Compare[] | undefined;
+  /** The operations that run if all compares hold. Default: none. */
   readonly success?: readonly TxnOperation[] | undefined;
+  /** The operations that run otherwise. Default: none. */
   readonly failure?: readonly TxnOperation[] | undefined;
 }
 
@@ -492,6 +495,7 @@ export interface TxnOptions extends WriteOptions {
 
 /** The other side of the connection: a proxy (`nodeId` 0) or a node. */
 export interface Peer {
+  /** The address that the client has dialled, as `host:port`. */
   readonly endpoint: string;
   readonly name: string;
   readonly nodeId: number;

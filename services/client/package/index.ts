@@ -1,6 +1,8 @@
 /**
- * The public API of the npm package `relevo`, which `npm run package` builds. Programs start with
- * `new Relevo('127.0.0.1:2379')`.
+ * The client library. Start with {@link Relevo}, which has the methods on keys, and leads to {@link Leases},
+ * {@link Auth}, {@link Election} and {@link Mirror}. A call that fails rejects with a {@link RelevoError}.
+ *
+ * @module
  */
 export * from '../library/relevo.js';
 export type { Auth } from '../library/auth.js';

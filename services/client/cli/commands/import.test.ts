@@ -55,6 +55,9 @@ test.each([
     '\t// note\r\n{\r\n\t// "\r\n\t"a": "http://b/*c*/", /* x\n*/ "d": [1,],\n} // end',
     { a: 'http://b/*c*/', d: '[1]' },
   ],
+  ['a.json', '{"backup":{"hour":3}}', { 'backup/hour': '3' }],
+  ['a', '{"export":{"format":"csv"}}', { 'export/format': 'csv' }],
+  ['a', '{"snapshot":true}', { snapshot: 'true' }],
   ['a', '{ // note\n"a": 1}', { a: '1' }],
   [
     'a.yml',

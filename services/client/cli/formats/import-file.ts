@@ -27,6 +27,12 @@ type Format = (typeof IMPORT_FORMATS)[number];
 const ETCDCTL_START =
   /^\{("count":\d+(\}|,"(header|kvs)")|"kvs":\[|"header":\{(\}|"(cluster_id|member_id|revision)"))/;
 
+/**
+ * How a backup or a node's snapshot begins. Settings may have a "backup" too, so the number of the format must follow.
+ * A later format of an export must begin with `{"export":{"format":2}}`, which `BackupReader` refuses.
+ */
+const BACKUP_START = /^\{"(backup|snapshot|export)":\{"format":\d/;
+
 export interface FileOptions {
   readonly format?: Format;
   /** Chooses one document of a YAML file. The first is 1. */
@@ -71,8 +77,7 @@ async function* readEntries(
     }
   }
   const head = toUtf8(await readHead(path)).toString();
-  // A later format of an export must begin with `{"export":{"format":2}}`, which `BackupReader` refuses.
-  if (!options.format && /^\{"(backup|snapshot|export)":/.test(head)) {
+  if (!options.format && BACKUP_START.test(head)) {
     const backup = new BackupReader(path, progress);
     yield* parseStateLines(backup.keyLines(backup.check()));
     return;

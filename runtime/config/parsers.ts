@@ -4,10 +4,11 @@
  */
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
+import { durationToMs } from '#core/text/duration.js';
 import { isPem } from '#core/text/safe-text.js';
 import { isHost, normalizeClientEndpoint, normalizeEndpoint, PORT_MAX } from '../text/addresses.js';
 import type { Parser } from './setting.js';
-import { GIB, HOUR_MS, KIB, MIB, MINUTE_MS } from './settings/units.js';
+import { GIB, KIB, MIB, MINUTE_MS } from './settings/units.js';
 
 export interface MsRange {
   readonly min: number;
@@ -16,7 +17,6 @@ export interface MsRange {
 
 const DURATION_MS_MAX = 10 * MINUTE_MS;
 const ELECTION_TIMEOUT_MS_MIN = 30;
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: MINUTE_MS, h: HOUR_MS };
 const UNIT_BYTES: Readonly<Record<string, number>> = { '': 1, b: 1, kib: KIB, mib: MIB, gib: GIB };
 
 export function integer(min: number, max: number): Parser<number> {
@@ -39,7 +39,7 @@ export function duration(minMs = 1, maxMs = DURATION_MS_MAX): Parser<number> {
   return {
     expected: `expected a time with a unit, such as 100ms or 10s, from ${minMs}ms to ${maxMs}ms`,
     parse(text) {
-      const ms = parseMs(text, null);
+      const ms = parseWholeMs(text);
       return ms === null ? null : inRangeOrNull(ms, minMs, maxMs);
     },
   };
@@ -53,11 +53,11 @@ export const timeoutRange: Parser<MsRange> = {
   parse(text) {
     const [first = '', second, ...more] = text.split('-');
     if (more.length > 0) return null;
-    const max = parseMs(second ?? first, null);
+    const max = parseWholeMs(second ?? first);
     if (max === null) return null;
     // In `1000-2000ms`, the first number takes the unit of the second.
-    const unit = /[a-z]+\s*$/.exec(second ?? first)?.[0].trim() ?? null;
-    const min = second === undefined ? max : parseMs(first, unit);
+    const unit = /[a-z]+\s*$/.exec(second ?? first)?.[0].trim();
+    const min = second === undefined ? max : parseWholeMs(first, unit);
     if (min === null || min > max) return null;
     return min < ELECTION_TIMEOUT_MS_MIN || max > DURATION_MS_MAX ? null : { min, max };
   },
@@ -183,12 +183,8 @@ function formatBytes(bytes: number): string {
   return String(bytes);
 }
 
-function parseMs(text: string, defaultUnit: string | null): number | null {
-  const match = /^\s*(\d{1,9}(?:\.\d+)?)\s*(ms|s|m|h)?\s*$/.exec(text);
-  const unit = UNIT_MS[match?.[2] ?? defaultUnit ?? ''];
-  if (match?.[1] === undefined || unit === undefined) return null;
-  // In floating point, 2.01 * 1000 is not a whole number.
-  const ms = Number((Number(match[1]) * unit).toPrecision(15));
+function parseWholeMs(text: string, defaultUnit?: string): number | null {
+  const ms = durationToMs(text, defaultUnit);
   return Number.isInteger(ms) ? ms : null;
 }
 

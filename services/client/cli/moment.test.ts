@@ -15,7 +15,7 @@ test('an age counts back from now', () => {
   expect(before <= now && now <= Date.now()).toBe(true);
 });
 
-test.each(['', '-1', '1.5', '10 m', 'May 5', '2026-02-30', '2026-11-26T25:00', '999999999d'])(
+test.each(['', '-1', '1.5', '10 x', '0s', 'May 5', '2026-02-30', '2026-11-26T25:00', '999999999d'])(
   '%j is refused',
   (text) => expect(() => parseMoment(text)).toThrow('Expected a revision'),
 );

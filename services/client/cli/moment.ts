@@ -1,8 +1,9 @@
 /** A moment is a revision or a time. Each option that takes a revision parses and resolves it here. */
 import { InvalidArgumentError, Option } from 'commander';
+import { durationToMs } from '#core/text/duration.js';
 import { nullIf, PreconditionFailed } from './exit-code.js';
 import type { Invocation } from './invocation.js';
-import { parseSeconds, parseWholeNumber } from './option-values.js';
+import { parseWholeNumber } from './option-values.js';
 
 export type Moment = number | Date;
 
@@ -21,9 +22,8 @@ const ISO_8601 =
 /** Parses a revision (`42`), an age (`10m`), or ISO 8601, which is local time unless it has a zone. */
 export function parseMoment(text: string): Moment {
   if (/^\d+$/.test(text)) return parseWholeNumber(text);
-  const timeMs = /^\d+[smhd]$/.test(text)
-    ? Date.now() - 1_000 * parseSeconds(text)
-    : parseIso(text);
+  const ageMs = durationToMs(text) ?? 0;
+  const timeMs = ageMs > 0 ? Date.now() - ageMs : parseIso(text);
   if (timeMs >= 0) return new Date(timeMs);
   throw new InvalidArgumentError(
     'Expected a revision (42), an age (30s, 10m, 2h, 7d) or a time (2026-11-26T19:30:00Z).',

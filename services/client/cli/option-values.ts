@@ -4,6 +4,7 @@
  */
 import { InvalidArgumentError } from 'commander';
 import { int64Of } from '#core/protobuf/index.js';
+import { durationToMs } from '#core/text/duration.js';
 import type { LeaseId } from '../index.js';
 import { UsageError } from './exit-code.js';
 
@@ -27,33 +28,25 @@ export function parseLeaseId(text: string): LeaseId {
   throw new InvalidArgumentError('Expected a lease id: a whole number of 64 bits, and not 0.');
 }
 
-/** Parses a time such as `500ms` or `5s`, and returns milliseconds. */
+/** Parses a duration that has a unit, and returns milliseconds. */
 export function parseDurationMs(text: string): number {
-  const [, count = '0', unit] = /^(\d{1,9})(ms|s)$/.exec(text) ?? [];
-  const ms = Number(count) * (unit === 's' ? 1_000 : 1);
+  const ms = durationToMs(text) ?? 0;
   if (ms > 0) return ms;
-  throw new InvalidArgumentError('Expected a time such as 500ms or 5s.');
+  throw new InvalidArgumentError('Expected a time above 0 with a unit, such as 500ms, 30s or 10m.');
 }
 
-const SECONDS_PER_UNIT: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400 };
-
-/** Parses a time such as `30s` or `7d`, and returns seconds. A number without a unit counts as seconds. */
+/** Parses a duration, and returns seconds, which are the default unit. */
 export function parseSeconds(text: string): number {
-  const [, count = '0', unit = 's'] = /^(\d{1,10})([smhd])?$/.exec(text) ?? [];
-  const seconds = Number(count) * (SECONDS_PER_UNIT[unit] ?? 1);
-  if (seconds > 0) return seconds;
-  throw new InvalidArgumentError(
-    'Expected a time of at least a second, such as 30s, 5m, 1h or 7d.',
-  );
+  const ms = durationToMs(text, 's') ?? 0;
+  if (ms > 0) return ms / 1_000;
+  throw new InvalidArgumentError('Expected a time above 0, such as 500ms, 30s, 5m, 1.5h or 7d.');
 }
 
-/** Parses a key's time to live, such as `500ms`, `2.5s` or `7d`, and returns seconds, which are the default unit. */
-export function parseKeyTtl(text: string): number {
-  const [, count = '0', unit = 's'] = /^(\d{1,10}(?:\.\d+)?)(ms|[smhd])?$/.exec(text) ?? [];
-  const seconds =
-    unit === 'ms' ? Number(count) / 1_000 : Number(count) * (SECONDS_PER_UNIT[unit] ?? 1);
-  if (seconds > 0) return seconds;
-  throw new InvalidArgumentError('Expected a time above 0, such as 500ms, 30s, 5m, 1.5h or 7d.');
+/** Like `parseSeconds`, for the time to live of a lease, which has no fraction. */
+export function parseWholeSeconds(text: string): number {
+  const seconds = (durationToMs(text, 's') ?? 0) / 1_000;
+  if (seconds > 0 && Number.isSafeInteger(seconds)) return seconds;
+  throw new InvalidArgumentError('Expected 1 or more whole seconds, such as 30s, 5m, 1.5h or 7d.');
 }
 
 /** Parses an argument of a command with one of these functions. Throws a UsageError. */

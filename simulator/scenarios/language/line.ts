@@ -2,11 +2,10 @@
  * A cursor over the words of one line of a scenario. The parsers read with it from left to right. A method that finds a
  * wrong word throws a `ScenarioError` with its position; the parameter `description` says what was expected there.
  */
+import { DURATION_UNITS, durationToMs } from '#core/text/duration.js';
 import { ScenarioError } from './scenario-error.js';
 import type { Word } from './tokenizer.js';
 
-const DURATION = /^(\d+(?:\.\d+)?)(ms|s|min)?$/;
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, min: 60_000 };
 /** A number in a scenario has at most nine digits. */
 export const INTEGER_MAX = 999_999_999;
 const A_DURATION = 'a duration, such as 10 s or 300 ms';
@@ -114,14 +113,16 @@ export class Line {
 
   /** Reads a duration, such as `10s`, `300 ms` or `2 min`. */
   durationMs(): number {
-    const [, digits, attachedUnit] = DURATION.exec(this.next ?? '') ?? [];
-    if (digits === undefined) throw this.problem(A_DURATION);
+    const word = this.next ?? '';
+    if (durationToMs(word, 'ms') === null) throw this.problem(A_DURATION);
     this.#position += 1;
-    const unit = attachedUnit ?? this.next;
-    const factor = unit === null ? undefined : UNIT_MS[unit];
-    if (factor === undefined) throw this.problem(`a unit (${Object.keys(UNIT_MS).join(', ')})`);
-    if (attachedUnit === undefined) this.#position += 1;
-    return Number(digits) * factor;
+    const withOwnUnit = durationToMs(word);
+    if (withOwnUnit !== null) return withOwnUnit;
+
+    const ms = durationToMs(word, this.next ?? '');
+    if (ms === null) throw this.problem(`a unit (${DURATION_UNITS.join(', ')})`);
+    this.#position += 1;
+    return ms;
   }
 
   expectEnd(): void {

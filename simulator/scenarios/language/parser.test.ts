@@ -103,7 +103,7 @@ describe('an error has its line, its column and what was expected', () => {
   test.each([
     ['clustr ada', 1, 1, 'a setting, or "step" (cluster, '],
     ['cluster bob', 1, 9, '"ada": nodes are named ada, bob,'],
-    ['cluster ada 10', 1, 15, 'a unit (ms, s, min)'],
+    ['cluster ada 10', 1, 15, 'a unit (ms, s, m, min, h, d)'],
     ['cluster ada soon', 1, 13, 'a duration'],
     ['cluster ada\nseed 1\nseed 2\nstep a', 3, 1, 'each setting once'],
     ['step one', 1, 1, '"cluster" before the first step'],

@@ -7,7 +7,7 @@ import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { parseMoment, resolveMoment, type Moment } from '../moment.js';
-import { parseKeyTtl } from '../option-values.js';
+import { parseSeconds } from '../option-values.js';
 import { QUOTES_ADVICE, VALUES_HELP, type Command } from '../command.js';
 import { formatSource, pairJson, reportWritten } from '../output/results.js';
 
@@ -38,7 +38,7 @@ export const cas: Command<[string, string[]], CasOptions> = {
       .option(
         '--ttl <time>',
         'delete the key after this time; by default, it keeps its time',
-        parseKeyTtl,
+        parseSeconds,
       )
       .addHelpText('after', VALUES_HELP);
   },

@@ -2,7 +2,7 @@
 import { hasCode } from '../../index.js';
 import type { Command } from '../command.js';
 import { ExitCode } from '../exit-code.js';
-import { parseArgument, parseKeyTtl } from '../option-values.js';
+import { parseArgument, parseSeconds } from '../option-values.js';
 import { reportMissing, reportWritten } from '../output/results.js';
 
 export const expire: Command<[string, string]> = {
@@ -21,7 +21,7 @@ To make the key permanent again, set it without --ttl.`,
   },
   async run(invocation, [keyArgument, time]) {
     const key = invocation.key(keyArgument);
-    const ttl = parseArgument(parseKeyTtl, time);
+    const ttl = parseArgument(parseSeconds, time);
     const client = await invocation.client();
     const startedMs = invocation.cli.now();
     try {

@@ -1,6 +1,6 @@
 /** `relevo incr` adds to a counter, and prints the sum. */
 import { ExitCode, UsageError } from '../exit-code.js';
-import { parseKeyTtl } from '../option-values.js';
+import { parseSeconds } from '../option-values.js';
 import type { Command } from '../command.js';
 import { formatSource, reportWritten } from '../output/results.js';
 
@@ -14,7 +14,7 @@ export const incr: Command<[string, string?], { ttl?: number }> = {
     parser.option(
       '--ttl <time>',
       'delete the key after this time, unless it expires already',
-      parseKeyTtl,
+      parseSeconds,
     );
   },
   async run(invocation, [keyArgument, by = '1'], { ttl }) {

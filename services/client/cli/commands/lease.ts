@@ -4,7 +4,7 @@ import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
-import { parseArgument, parseLeaseId, parseSeconds } from '../option-values.js';
+import { parseArgument, parseLeaseId, parseWholeSeconds } from '../option-values.js';
 import { withSubcommands, type Actions } from '../subcommands.js';
 import { formatSource, reportWritten } from '../output/results.js';
 
@@ -66,7 +66,7 @@ async function runAction(
 }
 
 async function grant(invocation: Invocation, argument: string, { id }: Options): Promise<ExitCode> {
-  const ttl = parseArgument(parseSeconds, argument);
+  const ttl = parseArgument(parseWholeSeconds, argument);
   const client = await invocation.client();
   const granted = await client.lease.grant(ttl, {
     ...invocation.writeOptions(),

@@ -12,7 +12,7 @@ import { ExitCode, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { Job } from '../lock/job.js';
 import { pairJson } from '../output/results.js';
-import { parseSeconds } from '../option-values.js';
+import { parseWholeSeconds } from '../option-values.js';
 import type { Command } from '../command.js';
 
 const TTL_HELP = 'if this command dies, the next candidate wins after this time (default: 10s)';
@@ -25,7 +25,7 @@ export const lock: Command<[string, string[]], { ttl?: number; try?: true }> = {
   summary: 'wait for a lock, and hold it while a program runs, or until you press Ctrl+C',
   options(parser) {
     parser
-      .option('--ttl <time>', TTL_HELP, parseSeconds)
+      .option('--ttl <time>', TTL_HELP, parseWholeSeconds)
       .option('--try', 'do not wait; if the lock is held, name the holder and exit with 1')
       .addHelpText(
         'after',
@@ -68,7 +68,7 @@ export const elect: Command<[string, string?], { ttl?: number }> = {
   summary:
     'campaign with a value, and lead until you press Ctrl+C; without a value, show each leader',
   options(parser) {
-    parser.option('--ttl <time>', TTL_HELP, parseSeconds);
+    parser.option('--ttl <time>', TTL_HELP, parseWholeSeconds);
   },
   async run(invocation, [name, value], { ttl }) {
     requireName(name);

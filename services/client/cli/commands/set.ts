@@ -1,7 +1,7 @@
 /** `relevo set` writes one key, optionally with a time to live or a lease. */
 import type { LeaseId } from '../../index.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { parseLeaseId, parseKeyTtl } from '../option-values.js';
+import { parseLeaseId, parseSeconds } from '../option-values.js';
 import { VALUES_HELP, type Command } from '../command.js';
 import { reportWritten } from '../output/results.js';
 
@@ -14,7 +14,7 @@ export const set: Command<[string, string], { ttl?: number; lease?: LeaseId }> =
   failsFast: true,
   options(parser) {
     parser
-      .option('--ttl <time>', 'delete the key after this time, such as 30s or 5m', parseKeyTtl)
+      .option('--ttl <time>', 'delete the key after this time, such as 30s or 5m', parseSeconds)
       .option('--lease <id>', 'delete the key when this lease ends (see: lease)', parseLeaseId)
       .addHelpText('after', VALUES_HELP);
   },

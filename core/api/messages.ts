@@ -10,6 +10,9 @@
 /** Matches a whole JSON string, or a semicolon outside of one. So put a user's text into a reason with `quoteText`. */
 const STRING_OR_SEMICOLON = /"[^"\\]*(?:\\.[^"\\]*)*"|;/g;
 
+/** The advice of `not-authenticated`, for a user of the library. The command replaces it with its own advice. */
+export const LOGIN_ADVICE = 'connect with the option `user`';
+
 export function reasonOf(message: string): string {
   const separator = [...message.matchAll(STRING_OR_SEMICOLON)].find(([found]) => found === ';');
   return message.slice(0, separator?.index);

@@ -3,6 +3,7 @@
  * status (core/api/errors.ts), and its message says what to do next. All replicas must refuse in the same way, so a
  * message depends only on the command and the state.
  */
+import { LOGIN_ADVICE } from '../api/messages.js';
 import { asPrefix } from './data/key-range.js';
 import type { ByteString, KeyRange, LeaseId, RefusalCode, Refused } from './types.js';
 import { quoteKey } from './text/descriptions.js';
@@ -139,8 +140,7 @@ export function comparesTooExpensive(passesMax: number): Refused {
 }
 
 export function notAuthenticated(): Refused {
-  const message =
-    'authentication is enabled, and the request has no user; log in (add --user NAME to the command, or set RELEVO_USER=NAME:PASSWORD).';
+  const message = `authentication is enabled, and the request has no user; ${LOGIN_ADVICE}.`;
   return refused('not-authenticated', message);
 }
 

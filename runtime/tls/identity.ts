@@ -31,7 +31,8 @@ const POLL_MS = 5_000;
 const CHAIN_LENGTH_MAX = 10;
 
 const NO_CERTIFICATE =
-  'the client has no certificate; give it one (TLS_DIR, or --cert and --key), or set CLIENT_CERT_AUTH=optional for the server';
+  'the client has no certificate; give it one (TLS_DIR, or --cert and --key; in the library: the option `tls`), ' +
+  'or set CLIENT_CERT_AUTH=optional for the server';
 
 export class TlsIdentity {
   readonly profile: Profile;

@@ -12,6 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readBeginning, listDataFiles, readDataFile } from '#runtime/rpc/admin/data-files.js';
 import { guardedHttp } from '#runtime/telemetry/http-boundary.js';
+import { hasCode } from '#services/client/index.js';
 import type { Cluster, ClusterNode } from './cluster.js';
 import type { Control } from './control.js';
 import { addMember, promote, removeMember } from './members.js';
@@ -81,8 +82,14 @@ async function handleRequest(
     return;
   }
   const action = JSON.parse(await readBody(request)) as { type: string; node: number };
-  if (action.type === 'add-node') await addNode(cluster);
-  else await runAction(cluster, action.type, cluster.node(String(action.node)));
+  try {
+    if (action.type === 'add-node') await addNode(cluster);
+    else await runAction(cluster, action.type, cluster.node(String(action.node)));
+  } catch (error) {
+    // The dashboard's login does not reach this process.
+    if (!hasCode(error, 'not-authenticated')) throw error;
+    throw new Error(`the cluster has users, so use ${action.type} at its prompt`, { cause: error });
+  }
   send(response, 200, '');
 }
 
@@ -104,8 +111,8 @@ function listProcesses({ nodes, proxies }: Cluster) {
 
 /** Adds a node as a learner, and promotes it in the background when it has the log. */
 async function addNode(cluster: Cluster): Promise<void> {
-  const name = await addMember(cluster);
-  promote(cluster, name).catch((error: unknown) => {
+  const name = await addMember(cluster, null);
+  promote(cluster, name, null).catch((error: unknown) => {
     console.error(`${name} is still a learner: ${(error as Error).message}`);
   });
 }
@@ -135,7 +142,7 @@ async function runAction(
       cluster.resume(name);
       return;
     case 'remove-node':
-      await removeMember(cluster, name);
+      await removeMember(cluster, name, null);
       return;
     default:
       throw new Error(

@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { FAILOVER_PROBE_KEY } from '#core/api/reserved.js';
 import { findLeader, type ClusterResponse } from '#services/client/cli/index.js';
-import { RelevoError, type RelevoClient } from '#services/client/index.js';
+import { hasCode, RelevoError, type RelevoClient } from '#services/client/index.js';
 import type { Cluster } from './cluster.js';
 import { readCuts } from './cuts.js';
 import { ClusterError } from './error.js';
@@ -46,8 +46,11 @@ export interface Takeover {
   readonly term: number;
   /** When the new leader logged its election. If LOG_LEVEL hides that line, this is an upper bound. */
   readonly electedMs: number;
-  /** When the first write was acknowledged that was sent after the old leader had ended or was paused. */
-  readonly firstWriteMs: number;
+  /**
+   * When the first write was acknowledged that was sent after the old leader had ended or was paused. It is null if
+   * the user may not write.
+   */
+  readonly firstWriteMs: number | null;
 }
 
 /**
@@ -138,7 +141,8 @@ export function describeEnd(report: EndReport): string {
   if (takeover !== null) {
     const { leader, term, electedMs, firstWriteMs } = takeover;
     events.push([electedMs, `${leader} elected ${formatMs(electedMs)}, term ${term}`]);
-    events.push([firstWriteMs, `first write acknowledged ${formatMs(firstWriteMs)}`]);
+    if (firstWriteMs !== null)
+      events.push([firstWriteMs, `first write acknowledged ${formatMs(firstWriteMs)}`]);
   }
   const parts = events.sort(([a], [b]) => a - b).map(([, text]) => text);
   if (takeover === null) parts.push(explainNoTakeover(report));
@@ -190,17 +194,17 @@ interface Measurement {
 
 /** Returns null if `signal` was aborted first. */
 async function measureTakeover(measurement: Measurement): Promise<Takeover | null> {
-  const { sent, logs } = measurement;
+  const { sent, logs, signal } = measurement;
   const [elected, firstWriteMs] = await Promise.all([
     waitForElection(measurement),
     waitForFirstWrite(measurement).then((atMs) => (atMs === null ? null : atMs - sent.atMs)),
   ]);
-  if (elected === null || firstWriteMs === null) return null;
+  if (elected === null || signal?.aborted === true) return null;
   const { leader, term, reportedMs } = elected;
   const wonAtMs = findElectionTime(logs.get(leader), term);
   const wonMs = wonAtMs === null ? reportedMs : Math.max(0, wonAtMs - sent.wallMs);
   // The proxy is polled, so it may report the election late. The leader was certainly elected before the first write.
-  return { leader, term, electedMs: Math.min(wonMs, firstWriteMs), firstWriteMs };
+  return { leader, term, electedMs: Math.min(wonMs, firstWriteMs ?? Infinity), firstWriteMs };
 }
 
 interface Election {
@@ -235,7 +239,7 @@ function findElectionTime(log: LogReader | undefined, wonTerm: number): number |
 }
 
 /**
- * Returns when a write was acknowledged; null if `signal` was aborted first.
+ * Returns when a write was acknowledged; null if `signal` was aborted first, or the user may not write.
  * The write deletes a key that never exists, so the write goes through the log but changes nothing.
  * The loop is needed because an election may take longer than the proxy keeps a write in its queue.
  */
@@ -249,6 +253,7 @@ async function waitForFirstWrite(measurement: Measurement): Promise<number | nul
     } catch (error) {
       if (signal?.aborted === true) return null;
       const isRetryable = error instanceof RelevoError && error.outcome !== 'refused';
+      if (hasCode(error, 'not-authenticated') || hasCode(error, 'permission-denied')) return null;
       if (!isRetryable || performance.now() > deadlineMs) throw error;
     }
     await pause(POLL_MS);

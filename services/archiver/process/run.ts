@@ -9,6 +9,7 @@ import { clientTlsOptions } from '#runtime/rpc/transport/client-tls.js';
 import { openClient } from '#runtime/rpc/transport/open-client.js';
 import { warnDaily, type TlsIdentity } from '#runtime/tls/index.js';
 import type { Invocation } from '#services/client/cli/invocation.js';
+import { withLoginAdvice } from '#services/client/cli/login.js';
 import { loadIdentity } from '#services/client/library/tls.js';
 import { Archiver, SIZES, type Outcome } from '../archiver.js';
 import { dispatch, type Host, type Report } from '../ports.js';
@@ -43,7 +44,8 @@ export async function runArchiver(invocation: Invocation, location: string): Pro
     wallClock: () => Date.now(),
     createHash: createSha256,
     scratch,
-    log: (text) => print.note(`${new Date().toISOString()} ${text}`),
+    log: (text) =>
+      print.note(`${new Date().toISOString()} ${withLoginAdvice(text, invocation.cli)}`),
     report: (report) => sendReport(invocation, identity, ports.cluster.token, report),
   };
   // Only the start creates the folder, and not its parent: a missing parent may be a disk that is not mounted.

@@ -3,7 +3,7 @@
  * `terminal.ts` implements it for a real process, and tests run the commands in memory with their own implementation.
  */
 import type { Profile } from '#runtime/tls/index.js';
-import type { ConnectOptions, RelevoClient } from '../index.js';
+import type { ConnectOptions, RelevoClient, User } from '../index.js';
 import type { StatusClient } from './cluster/status-client.js';
 
 /** Standard output or standard error. */
@@ -56,6 +56,8 @@ export interface CliEnvironment {
   readonly askSecret?:
     | ((question: string, signal: AbortSignal) => Promise<string | null>)
     | undefined;
+  /** Only the prompt has this function. It gets each login that works at these endpoints, for the next lines. */
+  readonly onLogin?: ((user: User, endpoints: readonly string[]) => void) | undefined;
   readonly connect: (
     endpoints: readonly string[],
     options: ConnectOptions,

@@ -20,3 +20,4 @@ export {
 export { shortPath } from './files/node-directories.js';
 export { runProgram } from './program.js';
 export { COMMANDS } from './commands/index.js';
+export { withLoginAdvice } from './login.js';

@@ -102,8 +102,11 @@ export class Invocation {
   }
 
   /** Returns the library's client, and connects on first use. */
-  client(): Promise<RelevoClient> {
-    return this.#reportAttempt(this.#connections.client(this.settings, this.signal));
+  async client(): Promise<RelevoClient> {
+    const client = await this.#reportAttempt(this.#connections.client(this.settings, this.signal));
+    const { user, endpoints } = this.settings;
+    if (user !== null && client.token !== undefined) this.cli.onLogin?.(user, endpoints);
+    return client;
   }
 
   /** Reads the state of every node, as the answering proxy or node knows it. The timeout applies to each endpoint. */

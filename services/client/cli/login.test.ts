@@ -41,3 +41,15 @@ test('without a terminal, the error says how to give the password', async () => 
   const { exit, err } = await world.run('--user', 'maria', 'ls');
   expect([exit, err]).toEqual([2, expect.stringContaining('set RELEVO_USER=NAME:PASSWORD')]);
 });
+
+test('without a login, the library and the command each name their own way to log in', async () => {
+  const client = await world.connect(['memory'], {});
+  await client.auth.addUser('root', null);
+  await client.auth.enable();
+  await expect(client.get('a')).rejects.toMatchObject({
+    advice: 'connect with the option `user`.',
+  });
+  expect((await world.run('get', 'a')).err).toContain(
+    '; add --user NAME to the command, or set RELEVO_USER',
+  );
+});

@@ -1,4 +1,5 @@
-/** Asks for the password of `--user NAME`, and tells a user who was refused which keys are permitted. */
+/** Asks for the password of `--user NAME`. After a refusal, it says how to log in, or which keys are permitted. */
+import { LOGIN_ADVICE } from '#core/api/messages.js';
 import { describeKeys } from '#core/kv/index.js';
 import { hasCode, RelevoError, type Permission } from '../index.js';
 import type { CliEnvironment } from './environment.js';
@@ -28,6 +29,15 @@ export async function withPassword(
   const password = await cli.askSecret('Password: ', signal);
   if (password === null) throw new Interrupted();
   return { ...options, user: `${user}:${password}` };
+}
+
+/** Replaces the library's advice to log in. A person at the prompt cannot set a variable. */
+export function withLoginAdvice(message: string, { onLogin }: CliEnvironment): string {
+  const advice =
+    onLogin === undefined
+      ? 'add --user NAME to the command, or set RELEVO_USER=NAME:PASSWORD'
+      : 'add --user NAME once, and the prompt keeps that login';
+  return message.replace(LOGIN_ADVICE, advice);
 }
 
 /** Adds the user's permissions to the error `permission-denied`, if they can be read. Other errors stay as they are. */

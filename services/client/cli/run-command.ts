@@ -16,7 +16,7 @@ import {
   PreconditionFailed,
   UsageError,
 } from './exit-code.js';
-import { withPassword, withPermissions } from './login.js';
+import { withLoginAdvice, withPassword, withPermissions } from './login.js';
 import { refuseUnusedOptions } from './option-scopes.js';
 import { formatShellOverview } from './overview.js';
 import { findNode } from './cluster/services.js';
@@ -247,7 +247,7 @@ function reportError(
   const cancelled = signal.aborted && error instanceof RelevoError;
   // After Ctrl+C, the user needs a message only if a write may have happened.
   if (!cancelled || exit === ExitCode.unknown) {
-    cli.stderr.write(`relevo: ${printable(error.message)}\n`);
+    cli.stderr.write(`relevo: ${printable(withLoginAdvice(error.message, cli))}\n`);
     if (error instanceof RelevoError)
       cli.stderr.write(formatRetryAdvice(error, words, cli.command));
     else if (error instanceof UsageError && !(error instanceof PreconditionFailed))

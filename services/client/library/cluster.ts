@@ -103,6 +103,6 @@ const isUnknown = (error: unknown): error is RelevoError =>
 /** Replaces the advice, which is meant for reads and writes of keys. */
 function asUnknown({ code, reason }: RelevoError): RelevoError {
   const advice =
-    'it is unknown whether it was done: `relevo cluster` shows the leader and the members';
+    'it is unknown whether it was done: check the leader and the members before you retry';
   return new RelevoError(code, 'unknown', `${reason}; ${advice}`);
 }

@@ -58,6 +58,7 @@ describe('users', () =>
         await expect(client.watch('other').next()).rejects.toMatchObject(refusal);
         await expect(client.auth.addRole('other')).rejects.toMatchObject(refusal);
       }
+      await expect(anonymous.get('other')).rejects.toThrow('; connect with the option `user`');
     });
 
     test('a refused command names the keys that its user may use', async () => {

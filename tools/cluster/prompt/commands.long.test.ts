@@ -85,8 +85,11 @@ test('the prompt takes the words that people try', async () => {
     expect(await type('read a')).toMatch(/^2 \(from (ada|bob|cy)\)$/m);
 
     await type('auth enable a-long-secret');
-    expect(await type('heal')).toMatch(/^relevo: /);
+    expect(await type('heal')).toMatch(/^relevo: .*--user/s);
     expect(await type('heal --user root:a-long-secret')).toContain('restored');
+    expect(await type('kill leader')).toMatch(/elected\s+\d+/);
+    const [killed = ''] = stopped();
+    expect(await type(`remove-node ${killed} --user root:a-long-secret`)).toContain('is removed');
   });
 });
 

@@ -1,5 +1,5 @@
 /** Gives the command line control of the processes of `npm start`. The commands are in services/client/cli/commands. */
-import { PreconditionFailed, type Launcher } from '#services/client/cli/index.js';
+import { PreconditionFailed, withLoginAdvice, type Launcher } from '#services/client/cli/index.js';
 import type { Cluster } from '../cluster.js';
 import { ClusterError } from '../error.js';
 import { wrapLines } from '../wrap.js';
@@ -23,7 +23,8 @@ export function createLauncher(cluster: Cluster): Launcher {
         if (!(error instanceof ClusterError || error instanceof PreconditionFailed)) throw error;
         const { isTerminal, columns } = invocation.cli.stderr;
         const width = isTerminal ? columns - 'relevo: '.length : Infinity;
-        throw new PreconditionFailed(wrapLines(error.message, width).join('\n'));
+        const message = withLoginAdvice(error.message, invocation.cli);
+        throw new PreconditionFailed(wrapLines(message, width).join('\n'));
       }),
   };
 }

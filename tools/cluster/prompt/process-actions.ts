@@ -43,9 +43,14 @@ export function processActions(
 export function memberActions(cluster: Cluster): Actions<'add-node' | 'remove-node'> {
   return {
     async 'add-node'(invocation) {
-      const name = await addMember(cluster);
+      const { user } = invocation.settings;
+      const name = await addMember(cluster, user);
       print(invocation, `${name} is a learner`);
-      await showNoteIfSlow(invocation, `waiting until ${name} has the log`, promote(cluster, name));
+      await showNoteIfSlow(
+        invocation,
+        `waiting until ${name} has the log`,
+        promote(cluster, name, user),
+      );
       print(invocation, `${name} votes`);
       return ExitCode.ok;
     },
@@ -54,7 +59,7 @@ export function memberActions(cluster: Cluster): Actions<'add-node' | 'remove-no
       await showNoteIfSlow(
         invocation,
         `waiting for the end of ${name}`,
-        removeMember(cluster, name),
+        removeMember(cluster, name, invocation.settings.user),
       );
       print(invocation, `${name} is removed`);
       return ExitCode.ok;

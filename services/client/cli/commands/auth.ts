@@ -54,6 +54,7 @@ export const auth = withSubcommands(
     help: `
 auth enable SECRET      gives the user root this password, and from then on every request needs a user
 --user root             asks for the password, and sends a command as this user (or set RELEVO_USER=root:SECRET)
+A prompt that was started without a user keeps the last login, also that of auth enable.
 Give - as the password to read it from standard input.`,
   },
 );
@@ -96,6 +97,8 @@ async function runAction(
 async function enable({ invocation, auth }: ActionContext, argument?: string): Promise<void> {
   const password = argument === undefined ? undefined : await readPassword(invocation, argument);
   await auth.enable(password, invocation.callOptions());
+  if (password !== undefined)
+    invocation.cli.onLogin?.({ name: 'root', password }, invocation.settings.endpoints);
 }
 
 async function addUser(context: ActionContext, name: string, argument?: string): Promise<void> {
@@ -110,6 +113,8 @@ async function addUser(context: ActionContext, name: string, argument?: string):
 async function setPassword(context: ActionContext, name: string, argument: string): Promise<void> {
   const password = await readPassword(context.invocation, argument);
   await context.auth.setPassword(name, password, context.options);
+  const { cli, settings } = context.invocation;
+  if (name === settings.user?.name) cli.onLogin?.({ name, password }, settings.endpoints);
 }
 
 function permit(context: ActionContext, name: string, access: string, key: string): Promise<void> {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
+import { RelevoError } from '../../index.js';
 import { Prompt } from './prompt.js';
 import { settingsForEndpoints } from '../settings.js';
 import { TestWorld } from '../testing/test-world.js';
@@ -24,9 +25,9 @@ class Desk {
   readonly #input = new PassThrough();
   #screen = '';
 
-  constructor(folder: string, more: readonly Command[] = []) {
+  constructor(folder: string, more: readonly Command[] = [], variables = {}) {
     this.world.isTerminal = true;
-    this.world.environment = { NO_COLOR: '1' };
+    this.world.environment = { NO_COLOR: '1', ...variables };
     const output = new PassThrough();
     output.on('data', (data: Buffer) => {
       this.#screen += data.toString('utf8');
@@ -36,7 +37,8 @@ class Desk {
     };
     const shown = { write: show, isTerminal: true, columns: 80 };
     const { command, version, environment, directory, userDirectory: stood } = this.world;
-    const { connect, openStatus } = this.world;
+    const { openStatus } = this.world;
+    const connect: TestWorld['connect'] = (...args) => this.world.connect(...args);
     const world = {
       command,
       version,
@@ -239,4 +241,51 @@ test('a command asks at the prompt, and Ctrl+C ends only its question', async ()
   desk.prompt.close();
   await desk.ended;
   expect(readHistory(join(folder, 'history'))).toEqual(['del --prefix a', 'set a 1']);
+});
+
+describe('the login of the prompt', () => {
+  const whoami: Command = {
+    name: 'whoami',
+    usage: '',
+    summary: 'show the login',
+    run({ print, settings: { user } }) {
+      print.line(`login ${user === null ? 'none' : `${user.name}:${user.password}`}.`);
+      return Promise.resolve(ExitCode.ok);
+    },
+  };
+
+  test.each([
+    ['', 'auth enable a', 'root:a'],
+    ['', 'get k --user ada:a', 'ada:a'],
+    ['', 'get k --user ada:wrong', 'none'],
+    ['', 'get k --user ada:a --endpoints 127.0.0.1:2', 'none'],
+    ['ada:a', 'get k --user root:b', 'ada:a'],
+    ['ada:a', 'user password ada b', 'ada:b'],
+    ['', 'user password ada b --user root:a', 'root:a'],
+  ])('begins as %j, and after %j it is %s', async (atStart, line, expected) => {
+    const desk = new Desk(folder, [whoami], { RELEVO_USER: atStart });
+    const { connect } = desk.world;
+    // The node in memory cannot check passwords.
+    desk.world.connect = async (endpoints, { user, ...options }) => {
+      if (user?.password === 'wrong') throw new RelevoError('login-failed', 'refused', 'wrong');
+      const client = await connect(endpoints, options);
+      client.auth.enable = () => Promise.resolve();
+      client.auth.setPassword = () => Promise.resolve();
+      return Object.defineProperty(client, 'token', { value: user?.name });
+    };
+
+    const screen = await desk.type(`${line}${ENTER}whoami${ENTER}`, 'login ');
+    desk.prompt.close();
+    await desk.ended;
+    expect(screen).toContain(`login ${expected}.`);
+  });
+
+  test('needs no variable', async () => {
+    const desk = new Desk(folder);
+    const lines = ['user add root', 'auth enable', 'get a', ''];
+    const screen = await desk.type(lines.join(ENTER), 'relevo: ');
+    desk.prompt.close();
+    await desk.ended;
+    expect(screen).toContain('add --user NAME once, and the prompt keeps that login');
+  });
 });

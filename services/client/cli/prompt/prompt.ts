@@ -1,5 +1,6 @@
 /** The interactive prompt of `relevo` and `npm start`. It runs one command per line, and shows the current leader. */
 import { createInterface, type Interface } from 'node:readline';
+import type { User } from '../../index.js';
 import { findLeader } from '../cluster/status-client.js';
 import { Completer, type Completion } from './complete.js';
 import { Connections } from '../connections.js';
@@ -34,9 +35,10 @@ export interface PromptOptions {
 export class Prompt {
   readonly #options: PromptOptions;
   readonly #connections: Connections;
-  readonly #completer: Completer;
   readonly #print: Printer;
   readonly #pendingLines: string[] = [];
+  /** The defaults of each line. Only the user changes. */
+  #settings: Settings;
   #readline: Interface | null = null;
   /** The controller that aborts the running line, or null between lines. */
   #commandAbort: AbortController | null = null;
@@ -45,10 +47,10 @@ export class Prompt {
   #wakeLineReader: (() => void) | null = null;
 
   constructor(options: PromptOptions) {
-    const { cli, commands, settings } = options;
+    const { cli, settings } = options;
     this.#options = options;
     this.#connections = new Connections(cli);
-    this.#completer = new Completer(commands, this.#connections, settings, options.launcher);
+    this.#settings = settings;
     this.#print = new Printer('table', cli);
   }
 
@@ -81,7 +83,7 @@ export class Prompt {
   }
 
   #createReadline(): Interface {
-    const { input, output, historyFile } = this.#options;
+    const { input, output, historyFile, commands, launcher } = this.#options;
     const readline = createInterface({
       input,
       output,
@@ -90,7 +92,8 @@ export class Prompt {
       historySize: HISTORY_LINES,
       removeHistoryDuplicates: true,
       completer: (line: string, callback: (error: null, found: Completion) => void) => {
-        void this.#completer.complete(line).then((found) => callback(null, found));
+        const completer = new Completer(commands, this.#connections, this.#settings, launcher);
+        void completer.complete(line).then((found) => callback(null, found));
       },
     });
     readline.on('line', (line) => {
@@ -170,12 +173,27 @@ export class Prompt {
       return;
     }
     this.#commandAbort = new AbortController();
-    const { cli, settings, commands, launcher } = this.#options;
+    const { cli, commands, launcher } = this.#options;
     const { signal } = this.#commandAbort;
     const connections = this.#connections;
-    await runLine(text, { cli, settings, commands, launcher, connections, signal, ask: this.#ask });
+    const context = { cli, settings: this.#settings, commands, launcher, connections, signal };
+    await runLine(text, { ...context, ask: this.#ask, onLogin: this.#keepLogin });
     this.#commandAbort = null;
   }
+
+  /**
+   * Uses a login to this cluster for the next lines too. A prompt that was started with a user takes only a new
+   * password, so that one line with `--user root` does not give more rights to all later lines.
+   */
+  readonly #keepLogin = (user: User, endpoints: readonly string[]): void => {
+    const atStart = this.#options.settings;
+    if (!endpoints.every((endpoint) => atStart.endpoints.includes(endpoint))) return;
+    if (atStart.user !== null && atStart.user.name !== user.name) return;
+
+    if (user.name !== this.#settings.user?.name)
+      this.#print.note(`This prompt is now logged in as ${user.name}.`);
+    this.#settings = { ...this.#settings, user };
+  };
 
   /** Lines that were typed before the question do not answer it. */
   readonly #ask = (question: string, signal: AbortSignal): Promise<string> =>

@@ -21,6 +21,7 @@ export interface LineContext extends Omit<CommandContext, 'summary' | 'format'> 
    * script asks no questions.
    */
   readonly ask?: CliEnvironment['ask'];
+  readonly onLogin?: CliEnvironment['onLogin'];
 }
 
 const SUMMARY =
@@ -29,8 +30,8 @@ const SUMMARY =
 
 /** Returns the exit code of the line. Errors are printed and not thrown. */
 export async function runLine(line: string, context: LineContext): Promise<ExitCode> {
-  const { settings, commands } = context;
-  const cli = { ...createLineEnvironment(context.cli, settings), ask: context.ask };
+  const { settings, commands, ask, onLogin } = context;
+  const cli = { ...createLineEnvironment(context.cli, settings), ask, onLogin };
   try {
     const words = splitWords(line);
     const [first] = words;

@@ -3,6 +3,7 @@
  * ends. etcd identifies an error only by its text.
  */
 import { errorRule, ERRORS, Status, type ErrorCode } from '#core/api/errors.js';
+import { LOGIN_ADVICE } from '#core/api/messages.js';
 import { failure, Outcome, type Reply } from '#core/envelope/frames.js';
 import type { Failure } from '../../api/machine.js';
 
@@ -50,5 +51,7 @@ export function toFailureReply(error: Failure, isWrite: boolean): Reply {
     return failure(0, Outcome.unknown, code === 'no-space' ? code : 'timeout', text);
   }
   const outcome = ERRORS[code].outcome === 'refused' ? Outcome.refused : Outcome.notDone;
-  return failure(0, outcome, FAILOVER_CODES[code] ?? code, error.message);
+  const message =
+    code === 'not-authenticated' ? `${error.message}; ${LOGIN_ADVICE}` : error.message;
+  return failure(0, outcome, FAILOVER_CODES[code] ?? code, message);
 }

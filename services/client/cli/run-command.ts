@@ -185,7 +185,7 @@ async function invoke(
   refuseUnusedOptions(options, command.name, parser.args[0]);
   const settings = await resolveSettings(options, context);
   if (command.failsFast === true) requireProxy(context, settings.endpoints);
-  const monitor = new OutageMonitor(settings, cli, command.failsFast === true);
+  const monitor = new OutageMonitor(settings, cli, command.failsFast === true, launcher);
   return monitor.run(context.signal, async (signal) => {
     const { onConnecting } = monitor;
     const invocation = new Invocation(settings, cli, connections, signal, launcher, onConnecting);

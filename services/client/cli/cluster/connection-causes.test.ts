@@ -50,6 +50,15 @@ test.each([
   expect(mayNodeBeRestarting({ ...view, nodes })).toBe(expected);
 });
 
+test('a node that the launcher has killed gets no advice about its address', () => {
+  const node = { id: 2, dataDirectory: null };
+  const bob = { name: 'bob', aliases: [], address: '', state: 'stopped', pid: null, node } as const;
+  expect(connectionCauses(viewOf([[2, 3], [2]], false), [bob])).toEqual([
+    'bob: its process has ended; type: start bob',
+    'the proxy cannot connect to cy: 6787',
+  ]);
+});
+
 test('equal causes make one sentence, and a node that is down gets only that of the proxy', () => {
   const misses = [[2], [2], [1], [2]];
   const ofProxy = 'the proxy cannot connect to bob: 6787';

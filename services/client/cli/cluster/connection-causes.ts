@@ -5,14 +5,23 @@
  */
 import type { NodeView } from '#proto/generated/relevo/v1/admin.js';
 import type { ClusterView } from '#runtime/rpc/admin/cluster-health.js';
+import type { Service } from './services.js';
 
-/** Returns one sentence for each cause, such as `ada and cy cannot connect to bob: ...`. */
-export function connectionCauses(view: ClusterView): readonly string[] {
+/**
+ * Returns one sentence for each cause, such as `ada and cy cannot connect to bob: ...`. `launched` are the processes of
+ * a launcher. If one of them does not run, that fact replaces the guesses about its address.
+ */
+export function connectionCauses(
+  view: ClusterView,
+  launched: readonly Service[] = [],
+): readonly string[] {
+  const down = launched.filter(({ node, state }) => node !== null && state !== 'running');
   const proxyProblems = view.connectionProblems?.problems ?? [];
   const nodeName = (id: number): string =>
     view.nodes.find(({ state }) => state?.nodeId === id)?.state?.name || `node ${id}`;
   const callersByCause = new Map<string, string[]>();
   const add = (caller: string, node: number, text: string): void => {
+    if (down.some((service) => service.node?.id === node)) return;
     const cause = `cannot connect to ${nodeName(node)}: ${text}`;
     callersByCause.set(cause, [...(callersByCause.get(cause) ?? []), caller]);
   };
@@ -25,7 +34,17 @@ export function connectionCauses(view: ClusterView): readonly string[] {
       add(nodeName(idOf(from)), node, text);
     }
   }
-  return [...callersByCause].map(([cause, names]) => `${names.join(' and ')} ${cause}`);
+  return [
+    ...down.map((service) => `${service.name}: ${explainDownProcess(service)}`),
+    ...[...callersByCause].map(([cause, names]) => `${names.join(' and ')} ${cause}`),
+  ];
+}
+
+/** Says how to bring back a process of the launcher that is paused or has ended. */
+export function explainDownProcess({ name, state }: Service): string {
+  return state === 'paused'
+    ? `its process is paused; type: resume ${name}`
+    : `its process has ended; type: start ${name}`;
 }
 
 /**

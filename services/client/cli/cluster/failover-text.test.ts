@@ -24,6 +24,12 @@ test('explains the timeout of the most patient follower, and the most wrong susp
   ]);
 });
 
+test('mentions wrong suspicions only if there were some', () => {
+  expect(summaries(node('bob', { ms: 105 }))).toEqual([
+    'timeout: 105 ms at bob, adapts to the network',
+  ]);
+});
+
 test('names the nodes of a fixed timeout only if others have another one', () => {
   const range = { ms: 2_000, fixedMsMin: 1_000 };
   expect(summaries(node('ada', range), node('bob', range))).toEqual([

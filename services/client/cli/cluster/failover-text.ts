@@ -45,7 +45,8 @@ function explainAdaptive(nodes: readonly NodeTimeout[]): Explanation[] {
   // A wrong suspicion is a timeout although the leader was alive. Followers count the same events, so take the maximum.
   const wrongSuspicionCount = Math.max(...nodes.map((node) => node.timeout.wrongSuspicions));
   const suspicions = `${wrongSuspicionCount} wrong ${wrongSuspicionCount === 1 ? 'suspicion' : 'suspicions'}`;
-  const summary = `timeout: ${timeoutText(timeout)} at ${name}, adapts to the network; ${suspicions}`;
+  const adapts = `timeout: ${timeoutText(timeout)} at ${name}, adapts to the network`;
+  const summary = wrongSuspicionCount === 0 ? adapts : `${adapts}; ${suspicions}`;
   return [{ summary, details: timeoutReasons(timeout) }];
 }
 

@@ -13,6 +13,7 @@ import { hasCode, RelevoError } from '../../index.js';
 import type { CliEnvironment } from '../environment.js';
 import { printable } from '#core/text/safe-text.js';
 import { ExitCode, Interrupted } from '../exit-code.js';
+import type { Launcher } from '../invocation.js';
 import type { Settings } from '../settings.js';
 import { StatusUnavailable, WrongCluster } from './status-client.js';
 
@@ -24,6 +25,7 @@ const CHECK_INTERVAL_MS = 1_000;
 export class OutageMonitor {
   readonly #settings: Settings;
   readonly #cli: CliEnvironment;
+  readonly #launcher: Launcher | undefined;
   /** Whether a loss of quorum aborts the command after it has connected. A stale read needs no quorum. */
   readonly #failsFast: boolean;
   readonly #commandAbort = new AbortController();
@@ -33,9 +35,10 @@ export class OutageMonitor {
   /** Why the monitor aborted the command, or null if it did not. */
   #abortReason: Outage | null = null;
 
-  constructor(settings: Settings, cli: CliEnvironment, failsFast: boolean) {
+  constructor(settings: Settings, cli: CliEnvironment, failsFast: boolean, launcher?: Launcher) {
     this.#settings = settings;
     this.#cli = cli;
+    this.#launcher = launcher;
     this.#failsFast = failsFast && settings.consistency !== 'stale';
   }
 
@@ -104,7 +107,7 @@ export class OutageMonitor {
   async #findOutage(isConnecting: () => boolean): Promise<Outage | null> {
     const diagnoses = await Promise.all(
       this.#settings.endpoints.map(async (endpoint) => {
-        const outage = await diagnoseEndpoint(endpoint, this.#settings, this.#cli);
+        const outage = await diagnoseEndpoint(endpoint, this.#settings, this.#cli, this.#launcher);
         const isRelevant = isConnecting() || (this.#failsFast && outage?.kind === 'no-quorum');
         return isRelevant ? outage : null;
       }),
@@ -155,6 +158,7 @@ async function diagnoseEndpoint(
   endpoint: string,
   { tls, clusterId }: Settings,
   cli: CliEnvironment,
+  launcher: Launcher | undefined,
 ): Promise<Diagnosis | null> {
   const { host, port } = parseEndpoint(endpoint) ?? { host: endpoint, port: 0 };
   const portProbe = probeCause({ kind: 'proxy', host, port, otherPort: null });
@@ -162,7 +166,7 @@ async function diagnoseEndpoint(
   try {
     const view = await reader.read(CHECK_TIMEOUT_MS);
     const heading = 'the cluster is not available, because too few nodes are connected:';
-    const text = [heading, ...connectionCauses(view)].join('\n  ');
+    const text = [heading, ...connectionCauses(view, launcher?.services().all)].join('\n  ');
     return isPartitioned(view)
       ? { kind: 'no-quorum', text, mayBeTransient: mayNodeBeRestarting(view) }
       : null;

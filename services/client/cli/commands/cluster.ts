@@ -9,7 +9,7 @@ import { readFileValidity } from '#runtime/tls/index.js';
 import { healthText, isHalted, type ClusterView } from '#runtime/rpc/admin/admin.js';
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { CLOCK_REMEDY, describeClockSkew, listClocks } from '../cluster/clock-skew.js';
-import { connectionCauses } from '../cluster/connection-causes.js';
+import { connectionCauses, explainDownProcess } from '../cluster/connection-causes.js';
 import { explainFailover, explainTimeouts } from '../cluster/failover-text.js';
 import type { NodeView } from '#proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
@@ -114,12 +114,7 @@ function withProcessState(launched: readonly Service[], view: NodeView): NodeVie
     ({ name, address }) => name === view.state?.name || address === view.address,
   );
   if (found === undefined || found.state === 'running') return view;
-  const { name, state } = found;
-  const problemText =
-    state === 'paused'
-      ? `its process is paused; type: resume ${name}`
-      : `its process has ended; type: start ${name}`;
-  return { ...view, problem: state, problemText };
+  return { ...view, problem: found.state, problemText: explainDownProcess(found) };
 }
 
 /**
@@ -226,12 +221,14 @@ function describeHiddenColumns(names: readonly string[], width: number): string 
 }
 
 /** Returns a sentence for each problem, one for the health of the cluster, and one for the size of the data. */
-function healthLines(view: ClusterView): readonly string[] {
+function healthLines(view: ClusterView, launched: readonly Service[]): readonly string[] {
   const { nodes, health } = view;
   const problems = nodes
     .filter(({ problem }) => problem !== '')
     .map(({ state, address, problemText }) => `${state?.name || address}: ${problemText}`);
-  return [...problems, ...connectionCauses(view), healthText(health), ...quotaLines(view)];
+  // A process that does not run is both a problem and a cause.
+  const sentences = new Set([...problems, ...connectionCauses(view, launched)]);
+  return [...sentences, healthText(health), ...quotaLines(view)];
 }
 
 function quotaLines(view: ClusterView): readonly string[] {
@@ -255,14 +252,15 @@ function failoverLines(view: ClusterView): readonly string[] {
   );
 }
 
-function printStatus({ print, cli }: Invocation, status: Status): ExitCode {
+function printStatus({ print, cli, launcher }: Invocation, status: Status): ExitCode {
   if (print.format === 'json') {
     print.json({ ...status, nodes: status.nodes.map(nodeJson) });
   } else if (print.format === 'ndjson') {
     for (const view of status.nodes) print.json(nodeJson(view));
   } else if (print.isInteractive) {
     printTable(print, formatRows(status), cli.stdout.columns);
-    for (const line of [...healthLines(status), ...failoverLines(status)]) print.line(line);
+    const health = healthLines(status, launcher?.services().all ?? []);
+    for (const line of [...health, ...failoverLines(status)]) print.line(line);
     if (status.queued > 0) print.line(`requests that wait for a leader: ${status.queued}`);
   } else {
     print.table(COLUMNS, formatRows(status));

@@ -158,7 +158,8 @@ async function terminate(cluster: Cluster, leader: string, { orderly }: Options)
   }
 }
 
-async function findLeader(cluster: Cluster): Promise<string | null> {
+/** Returns the name of the leader, or null if there is none or the client does not answer. */
+export async function findLeader(cluster: Cluster): Promise<string | null> {
   const { status, out } = await cluster.run(cluster.client, 'relevo leader -o json');
   return status === 0 ? (JSON.parse(out) as { name: string }).name : null;
 }

@@ -14,6 +14,7 @@ import { planCluster, type UpOptions } from './planning.js';
 import { chooseSurvivor, recoverFrom } from './recovery.js';
 import { describeApp } from './status.js';
 import { COMMAND, Failure, until, waitFor, type Consent } from './terminal.js';
+import { findLeader } from './terminate-leader.js';
 
 const NEXT_COMMANDS = [
   ['client', 'open the prompt of the client'],
@@ -41,6 +42,12 @@ export async function up(ec2: Ec2, options: UpOptions): Promise<void> {
   if (plan.appGroup !== undefined) console.log(`\n${describeApp(cluster)}`);
   console.log('\nNext:');
   for (const [words, what] of NEXT_COMMANDS) console.log(`  ${COMMAND} ${words.padEnd(20)}${what}`);
+
+  const leader = await findLeader(cluster);
+  if (leader !== null)
+    console.log(
+      `\nThe leader is ${leader}. It takes the writes, and the followers take the reads.`,
+    );
 }
 
 /** Launches and installs a new instance for each terminated one. */

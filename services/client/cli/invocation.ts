@@ -67,6 +67,8 @@ export class Invocation {
   readonly print: Printer;
   /** The signal is aborted at Ctrl+C, or when `OutageMonitor` finds that the cluster is unavailable. */
   readonly signal: AbortSignal;
+  /** When this invocation began, by `cli.now()`. */
+  readonly startedMs: number;
   readonly #connections: Connections;
   /** Passes each attempt to connect or to read the status to the outage monitor. */
   readonly #onConnecting: (attempt: Promise<unknown>) => void;
@@ -84,6 +86,7 @@ export class Invocation {
     this.launcher = launcher;
     this.print = new Printer(settings.format, cli);
     this.signal = signal;
+    this.startedMs = cli.now();
     this.#connections = connections;
     this.#onConnecting = onConnecting;
   }

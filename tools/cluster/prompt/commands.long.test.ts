@@ -82,7 +82,7 @@ test('the prompt takes the words that people try', async () => {
     const restarted = await type(`restart ${follower}`);
     expect(restarted).toMatch(/ stopped.* is back/s);
     expect(restarted).toContain(`the links of ${follower} are restored`);
-    expect(await type('read a')).toMatch(/^2 \(from (ada|bob|cy)\)$/m);
+    expect(await type('read a')).toMatch(/^2 \(from (leader |follower )?(ada|bob|cy)\)$/m);
 
     await type('auth enable a-long-secret');
     expect(await type('heal')).toMatch(/^relevo: .*--user/s);

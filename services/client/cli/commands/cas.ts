@@ -9,7 +9,8 @@ import { ExitCode, UsageError } from '../exit-code.js';
 import { parseMoment, resolveMoment, type Moment } from '../moment.js';
 import { parseSeconds } from '../option-values.js';
 import { QUOTES_ADVICE, VALUES_HELP, type Command } from '../command.js';
-import { formatSource, pairJson, reportWritten } from '../output/results.js';
+import { pairJson, reportWritten } from '../output/results.js';
+import { formatSource } from '../output/source.js';
 
 const USAGE =
   'expected cas KEY OLD NEW, or cas KEY NEW --absent (if the key does not exist), or cas KEY NEW --rev N ' +

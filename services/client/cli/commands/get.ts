@@ -11,7 +11,8 @@ import {
   type Moment,
 } from '../moment.js';
 import type { Command } from '../command.js';
-import { formatSource, pairJson, reportMissing } from '../output/results.js';
+import { pairJson, reportMissing } from '../output/results.js';
+import { formatSource } from '../output/source.js';
 import { describeTimesLeft } from '../output/time-left.js';
 
 export const get: Command<[string], { rev?: Moment; minRev?: Moment }> = {

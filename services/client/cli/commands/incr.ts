@@ -2,7 +2,8 @@
 import { ExitCode, UsageError } from '../exit-code.js';
 import { parseSeconds } from '../option-values.js';
 import type { Command } from '../command.js';
-import { formatSource, reportWritten } from '../output/results.js';
+import { reportWritten } from '../output/results.js';
+import { formatSource } from '../output/source.js';
 
 export const incr: Command<[string, string?], { ttl?: number }> = {
   name: 'incr',

@@ -6,7 +6,8 @@ import { ExitCode, UsageError } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
 import { parseArgument, parseLeaseId, parseWholeSeconds } from '../option-values.js';
 import { withSubcommands, type Actions } from '../subcommands.js';
-import { formatSource, reportWritten } from '../output/results.js';
+import { reportWritten } from '../output/results.js';
+import { formatSource } from '../output/source.js';
 
 const AUTO_ASSIGNED_ID = 0;
 

@@ -3,28 +3,7 @@ import type { Change, Pair, Served, Written } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
-
-/**
- * The timeout for looking up the name of the answering node. It is short, because the lookup delays a finished answer.
- */
-const NAME_TIMEOUT_MS = 1_000;
-
-/**
- * Returns a suffix such as ` (from bob)` on a terminal, and otherwise nothing. It never fails, because the request has
- * succeeded: without a name, the suffix shows the node's id.
- */
-export async function formatSource(
-  invocation: Invocation,
-  { servedBy }: { readonly servedBy: number | readonly number[] },
-  ...details: string[]
-): Promise<string> {
-  if (!invocation.print.isInteractive) return '';
-  const services = await invocation.services(NAME_TIMEOUT_MS).catch(() => null);
-  const names = [servedBy]
-    .flat()
-    .map((id) => services?.all.find(({ node }) => node?.id === id)?.name ?? `node ${id}`);
-  return ` (${[`from ${names.join(' and ')}`, ...details].join(', ')})`;
-}
+import { formatSource } from './source.js';
 
 /**
  * Reports a key that does not exist. Scripts must be able to tell a missing key from an empty value, so a missing key
@@ -44,7 +23,10 @@ export async function reportMissing(
   return ExitCode.negative;
 }
 
-/** Reports a write, as in `OK rev 12 (from ada, 2.1 ms)`. A pipe gets no brackets, and only JSON has `extraFields`. */
+/**
+ * Reports a write, as in `OK rev 12 (from leader ada, 2.1 ms)`. A pipe gets no brackets, and only JSON has
+ * `extraFields`.
+ */
 export async function reportWritten(
   invocation: Invocation,
   label: string,

@@ -6,9 +6,12 @@ export function expectDemonstration(text: string): string {
   const find = (pattern: RegExp) =>
     pattern.exec(text)?.[1] ?? assert.fail(`no ${pattern}:\n${text}`);
   const leader = find(/Terminating the leader (\w+)/);
-  assert.equal(find(/^OK rev \d+ \(from (\w+)/m), leader, text);
+  assert.equal(find(/^OK rev \d+ \(from (?:leader )?(\w+)/m), leader, text);
+  assert.equal(find(/^The leader is (\w+)\./m), leader, text);
   const followers = ['ada', 'bob', 'cy'].filter((name) => name !== leader);
-  const readers = [...text.matchAll(/^Lima \(from (\w+)/gm)].map(([, name = '']) => name);
+  const readers = [...text.matchAll(/^Lima \(from (?:follower )?(\w+)/gm)].map(
+    ([, name = '']) => name,
+  );
   assert.deepEqual(readers.toSorted(), followers, text);
   const waited = expectWaitingWrite(text, /put probe\/\S+/);
   const [log = '', other] = followers.map((name) => {

@@ -1,6 +1,8 @@
-# This program increases a counter, while proxies and leaders may fail. Usage: counter.py PROXY...
+# This program increases a counter, while proxies and leaders may fail. Its arguments are the proxies.
 # Before: pip install grpcio-tools, or on Debian: apt install python3-grpc-tools
-#   python3 -m grpc_tools.protoc -I proto --python_out=. --grpc_python_out=. etcd/auth.proto etcd/kv.proto etcd/rpc.proto relevo/v1/extensions.proto
+# Then, in the repository's folder:
+#   python3 -m grpc_tools.protoc -I proto --python_out=examples --grpc_python_out=examples etcd/auth.proto etcd/kv.proto etcd/rpc.proto relevo/v1/extensions.proto
+#   python3 examples/counter.py 127.0.0.1:2379
 import collections
 import sys
 import time

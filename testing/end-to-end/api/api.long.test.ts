@@ -10,6 +10,7 @@ import './other-languages/reflection.topic.js';
 import './many-watches.topic.js';
 import './majority.topic.js';
 import './dashboard.topic.js';
+import './other-languages/curl.topic.js';
 import './etcdctl.topic.js';
 import './etcd-operator.topic.js';
 import './interruptions.topic.js';

@@ -2,6 +2,7 @@
  * `npm run proof -- etcd-clients`: real clients of etcd use one cluster, while its leader is killed again and again.
  * Ends with exit status 1 if a client noticed, and with 77 if this machine can't run any of them.
  */
+import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,10 +14,17 @@ import { CLIENTS, GO_FOR_STM, versionOf, type Client } from './clients.js';
 import { runGoLoad } from './go-load.js';
 import { runGoStm } from './go-stm.js';
 import { runThroughKills, type Result } from './kills.js';
+import { runPageExample } from './page-examples.js';
 import { prepare } from './program.js';
 
 /** Data in memory, because the nodes need not survive a power failure here. */
 const ROOT = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
+
+/** The headings of the examples in docs/etcd.md, by the library that they use. */
+const EXAMPLES = new Map([
+  ['etcd3gw', 'Python'],
+  ['go.etcd.io/etcd/client/v3', 'Go'],
+]);
 
 interface Options {
   readonly only: readonly Client[];
@@ -70,11 +78,21 @@ async function main({ only, kills, load }: Options): Promise<number> {
     ...(await withCluster((cluster) => runThroughKills(cluster, ready, kills))),
   ];
   print(results);
+  for (const client of ready) await checkExample(client);
   if (load === true) {
     await runGoLoad();
     await runGoStm(/* hasFailover */ true);
   }
   return results.every(({ problems }) => problems.length === 0) ? 0 : 1;
+}
+
+/** Throws if the page has an example for this client that does not work. */
+async function checkExample({ library }: Client): Promise<void> {
+  const heading = EXAMPLES.get(library);
+  if (heading === undefined) return;
+
+  assert.equal(await withCluster((cluster) => runPageExample(heading, cluster)), 'hello');
+  console.log(`The example for ${heading} in docs/etcd.md works as printed.`);
 }
 
 async function withCluster<T>(use: (cluster: Cluster) => Promise<T>): Promise<T> {

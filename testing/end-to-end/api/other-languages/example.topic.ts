@@ -1,6 +1,6 @@
-/** examples/counter.py, while a proxy and the leader are killed. */
+/** examples/counter.py, run as its header says, while a proxy and the leader are killed. */
 import { spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { REPOSITORY } from '#testing/fault-injection/repository.js';
@@ -15,10 +15,13 @@ needs('python3-grpc-tools', hasGrpcTools)('in Python', () => {
   test('each write of the example happens once, whichever process dies', async () => {
     const { cluster, connect, directory } = await emptyCluster({ proxies: 2, timers: 'shipped' });
     const program = readFileSync(join(REPOSITORY, 'examples/counter.py'), 'utf8');
-    const compile = /^# {3}python3 (-m grpc_tools.*)$/m.exec(program)?.[1] ?? 'no such line';
-    await execa(PYTHON, compile.replaceAll('=.', `=${directory}`).split(' '), { cwd: REPOSITORY });
-    writeFileSync(join(directory, 'counter.py'), program);
-    const counter = execa(PYTHON, ['counter.py', ...cluster.endpoints], {
+    for (const path of ['proto', 'examples/counter.py'])
+      cpSync(join(REPOSITORY, path), join(directory, path), { recursive: true });
+    const [compile = '', run = ''] = program.match(/(?<=^# {3}python3 ).*/gm) ?? [];
+
+    await execa(PYTHON, compile.split(' '), { cwd: directory });
+    const words = run.replace('127.0.0.1:2379', cluster.endpoints.join(' ')).split(' ');
+    const counter = execa(PYTHON, words, {
       cwd: directory,
       reject: false,
     });

@@ -31,7 +31,11 @@ typed=("${(@f)$(sed -n 's/^relevo\[.*\]> //p' README.md)}")
 expect '[status 0]'
 paste "$(sed -n '/^```sh/{n;p;q;}' README.md)" 'dashboard: http'
 paste $typed[1] 'OK rev 2'
-paste $typed[2] 'first write acknowledged'
-paste $typed[3] '1 (from '
+paste $typed[2] 'Lima (from '
+paste $typed[3] 'Lima (from '
+paste $typed[4] 'first write acknowledged'
+paste $typed[5] 'Lima (from '
+# A node writes this file a moment after a write, so the key may still be missing.
+paste $typed[6] 'cy/keys.txt:'
 paste exit '[status 0]'
 if [[ ${2-} == --with-tests ]]; then paste 'npm test' '[status 0]'; fi

@@ -77,7 +77,7 @@ export function bannerLines(
       (proxy) => `dashboard: http://127.0.0.1:${proxy.httpPort}/#token=${token}`,
     ),
     `logs: ${shortPath(cluster.logDirectory)}; data: ${shortPath(cluster.dataDirectory)} (text files; each node's keys are in its keys.txt)`,
-    'try: set 1 1 · get 1 · cluster · kill leader · files ada · help',
+    'try: set city Lima · get city · kill leader · cat keys.txt · cluster · help',
   ];
 }
 

@@ -14,8 +14,6 @@ const SYNONYMS = new Map(
     swap: 'cas',
     txn: 'transaction',
     price: 'cost',
-    forgot: 'lost',
-    forgotten: 'lost',
     authentication: 'auth',
     ssl: 'tls',
     golang: 'go',

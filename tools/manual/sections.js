@@ -39,5 +39,5 @@ function linesOf(html) {
         .replaceAll(/\s+/g, ' ')
         .trim(),
     )
-    .filter((line) => line !== '' && !line.startsWith('Inherited from'));
+    .filter((line) => line !== '' && !/^(Inherited from|Implementation of) /.test(line));
 }

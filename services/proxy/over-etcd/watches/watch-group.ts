@@ -7,9 +7,6 @@
  * 3. A watch that needs earlier events reads a *replay* watcher on another stream, until it has caught up. On the live
  *    stream, a watcher that is behind would make etcd drop all progress requests.
  * 4. If its client reads too slowly, the watch leaves its watchers. It starts again when the client has read.
- *
- * A replay stream takes no new watcher after its first progress request. etcd's answer names no watcher, so a later
- * watcher would take that answer as its own, and skip events.
  */
 import { emptyReply, Outcome, type Reply } from '#core/envelope/frames.js';
 import type { WatchCreateRequest } from '#proto/generated/messages.js';
@@ -23,30 +20,33 @@ import { ALL_FILTERS, type MemberWatch, type Selection } from './member-watch.js
 import { EventMessage } from './messages.js';
 import { Outbox } from './outbox.js';
 import type { WatchPorts } from './ports.js';
+import { ReplayStreams } from './replay-streams.js';
 import { SharedStream, type StreamOwner } from './shared-stream.js';
 
-/** With this many replay streams, the newest is not sealed, and takes all further replays. */
-const REPLAY_STREAMS_MAX = 6;
-/**
- * A slow replay keeps its stream for itself only below this number of streams, so that some streams remain for other
- * replays.
- */
-const SLOW_REPLAY_STREAMS_MAX = 4;
+/** As a start revision, this lets etcd start a watcher after its current revision. */
+const FROM_NOW = 0;
 
 type Stream = SharedStream<Watcher>;
 
+type WatcherKind =
+  /** Gets the events from now on. Other watches can join it after etcd has confirmed it. */
+  | 'live'
+  /**
+   * Gets no events, and ends with etcd's confirmation. It only lets etcd check the rights of a watch. A live watcher
+   * becomes a check if an equal watcher can be joined at the moment when its request is sent (`prepare`).
+   */
+  | 'check'
+  /** Gets earlier events. Other watches can join it until it delivers its first events or progress. */
+  | 'replay';
+
 interface Watcher {
-  /** A `check` gets no events. It only lets etcd check the rights of a watch that will join a live watcher. */
-  kind: 'live' | 'check' | 'replay';
+  kind: WatcherKind;
   /** Equal watchers have the same name. */
   readonly name: string;
   readonly selection: Selection;
   readonly stream: Stream;
   readonly watches: Set<MemberWatch>;
-  /**
-   * The revision from which the watcher will send events. It has sent none of those yet. 0 means "from now on", until
-   * etcd confirms the watcher.
-   */
+  /** The watcher has sent no event from this revision on. Only a replay knows it before the confirmation. */
   nextRevision: number;
   isConfirmed: boolean;
 }
@@ -57,15 +57,15 @@ export class WatchGroup implements StreamOwner<Watcher> {
   readonly outbox: Outbox;
   readonly #ports: WatchPorts;
   readonly #onEnded: (watch: MemberWatch) => void;
+
   /** A watch without a live watcher is *detached*. It is attached again when its client reads. */
   readonly #liveWatchers = new Map<MemberWatch, Watcher>();
   readonly #replayWatchers = new Map<MemberWatch, Watcher>();
   /** By name: the confirmed live watchers, and the replay watchers that have sent nothing yet. */
   readonly #joinable = new Map<string, Watcher>();
+
   #liveStream: Stream | null = null;
-  readonly #replayStreams = new Set<Stream>();
-  /** The replay stream that takes new watchers. The others are *sealed*. */
-  #unsealedStream: Stream | null = null;
+  readonly #replayStreams = new ReplayStreams<Watcher>();
 
   constructor(
     token: string,
@@ -86,11 +86,11 @@ export class WatchGroup implements StreamOwner<Watcher> {
   serve(watch: MemberWatch): void {
     const replay = this.#replayWatchers.get(watch);
     if (!watch.hasCredit && replay === undefined) return;
+
     const live = this.#liveWatchers.get(watch);
-    if (live === undefined) {
-      this.#liveStream ??= new SharedStream(this.#ports, this);
-      this.#join(watch, this.#createWatcher('live', this.#liveStream, watch.selection, 0));
-    } else if (watch.awaitsProgress) live.stream.requestProgress();
+    if (live === undefined) this.#attach(watch);
+    else if (watch.awaitsProgress) live.stream.requestProgress();
+
     if (watch.hasCredit) replay?.stream.read(true);
   }
 
@@ -114,32 +114,30 @@ export class WatchGroup implements StreamOwner<Watcher> {
   tick(nowMs: number): void {
     for (const stream of this.#streams) stream.limitWait(nowMs);
     this.#liveStream?.forgetProgressRequest();
-    if (!this.#ports.hasOrderedProgress) {
-      for (const stream of this.#replayStreams) stream.releaseUnusedMemory(nowMs);
-      return;
-    }
-    for (const stream of this.#replayStreams) {
-      // etcd's answer does not say which watchers it covers. So no watcher may be created after the request.
-      if (!this.#trySeal(stream, REPLAY_STREAMS_MAX) || !stream.isConfirmed) continue;
-      stream.forgetProgressRequest();
-      stream.requestProgress();
-    }
+
+    if (this.#ports.hasOrderedProgress) this.#replayStreams.requestProgress();
+    else for (const stream of this.#replayStreams.all) stream.releaseUnusedMemory(nowMs);
   }
+
+  // The streams call the methods from here to `overflowed`. `StreamOwner` describes them.
 
   prepare(watcher: Watcher): Partial<WatchCreateRequest> {
     const { kind, name, selection, nextRevision } = watcher;
     if (kind === 'replay') return { ...selection, startRevision: nextRevision };
     if (!this.#joinable.has(name)) return selection;
+
+    // The watch will join the equal watcher, so etcd need not send the same events twice.
     watcher.kind = 'check';
     return { ...selection, filters: ALL_FILTERS };
   }
 
   created(watcher: Watcher, revision: number): void {
     watcher.isConfirmed = true;
-    watcher.nextRevision ||= revision + 1;
-    if (watcher.kind === 'live' && !this.#joinable.has(watcher.name))
-      this.#joinable.set(watcher.name, watcher);
+    if (watcher.nextRevision === FROM_NOW) watcher.nextRevision = revision + 1;
     if (watcher.kind === 'replay') return;
+
+    const isFirstOfItsName = watcher.kind === 'live' && !this.#joinable.has(watcher.name);
+    if (isFirstOfItsName) this.#joinable.set(watcher.name, watcher);
     for (const watch of watcher.watches) this.#admit(watch, watcher, revision);
   }
 
@@ -147,9 +145,12 @@ export class WatchGroup implements StreamOwner<Watcher> {
     const seen = { ...this.#ports.seen(), seenRevision: revision };
     const whole = new EventMessage(events, seen);
     watcher.nextRevision = Math.max(watcher.nextRevision, whole.nextRevision);
+
+    // A watch may have some of these events already. Watches that need the same events share one message.
     const messagesByStart = new Map([[whole.firstRevision, whole]]);
     for (const watch of watcher.watches) {
       if (!this.#readsFrom(watch, watcher) || watch.nextRevision >= whole.nextRevision) continue;
+
       const start = Math.max(watch.nextRevision, whole.firstRevision);
       let message = messagesByStart.get(start);
       if (message === undefined) {
@@ -157,18 +158,28 @@ export class WatchGroup implements StreamOwner<Watcher> {
         message = new EventMessage(unseen, seen);
         messagesByStart.set(start, message);
       }
-      if (!watch.offer(message)) this.#detach(watch);
+
+      const isAccepted = watch.offer(message);
+      if (!isAccepted) this.#detach(watch);
     }
+
     if (watcher.kind === 'replay') this.#continueReplay(watcher);
   }
 
+  /**
+   * An older etcd may answer a progress request before it has sent the events. Such an unreliable answer advances no
+   * watch. It only lets each watch report the position that it already has, which is safe even during a replay.
+   */
   progressed(watcher: Watcher, revision: number, isNotification: boolean): void {
     const isReliable = isNotification || this.#ports.hasOrderedProgress;
     for (const watch of watcher.watches) {
-      if (isReliable && !this.#readsFrom(watch, watcher)) continue;
-      if (isReliable) watch.advance(revision);
+      if (isReliable) {
+        if (!this.#readsFrom(watch, watcher)) continue;
+        watch.advance(revision);
+      }
       watch.reportProgress(revision, isNotification);
     }
+
     if (watcher.kind === 'replay') this.#continueReplay(watcher);
   }
 
@@ -186,7 +197,9 @@ export class WatchGroup implements StreamOwner<Watcher> {
         // The watch has messages to send first, or it does not need the compacted revisions.
         this.#detach(watch);
         this.serve(watch);
-      } else this.end(watch, result);
+      } else {
+        this.end(watch, result);
+      }
     }
   }
 
@@ -203,11 +216,8 @@ export class WatchGroup implements StreamOwner<Watcher> {
   }
 
   overflowed(stream: Stream): void {
-    if (this.canResume(stream)) {
-      this.#trySeal(stream, SLOW_REPLAY_STREAMS_MAX);
-      return;
-    }
-    this.#attachAgain([...this.#liveWatchers.keys()]);
+    if (this.canResume(stream)) this.#replayStreams.trySealSlow(stream);
+    else this.#attachAgain([...this.#liveWatchers.keys()]);
   }
 
   /** `watches` are the open watches of this group. */
@@ -230,12 +240,16 @@ export class WatchGroup implements StreamOwner<Watcher> {
 
     const used = watchers.map(({ stream }) => stream);
     checkSameMembers('a group has the streams of its watchers', this.#streams, used);
-    check(
-      'the unsealed stream is open',
-      this.#unsealedStream === null || used.includes(this.#unsealedStream),
-    );
+    this.#replayStreams.checkInvariants(used);
     for (const stream of this.#streams)
       stream.checkInvariants(watchers.filter((watcher) => watcher.stream === stream));
+  }
+
+  /** Gives the watch a live watcher of its own. `#admit` continues when etcd has confirmed that watcher. */
+  #attach(watch: MemberWatch): void {
+    this.#liveStream ??= new SharedStream(this.#ports, this);
+    const own = this.#createWatcher('live', this.#liveStream, watch.selection, FROM_NOW);
+    this.#join(watch, own);
   }
 
   /**
@@ -248,10 +262,19 @@ export class WatchGroup implements StreamOwner<Watcher> {
   }
 
   get #streams(): Stream[] {
-    return [this.#liveStream, ...this.#replayStreams].filter((stream) => stream !== null);
+    return [this.#liveStream, ...this.#replayStreams.all].filter((stream) => stream !== null);
   }
 
-  /** etcd has created `own` for this watch, so the watch has the right to its keys. */
+  /**
+   * Joins a watch to the shared live watcher, without a gap or a duplicate. etcd has created `own` for this watch at
+   * `revision`, so the watch has the right to its keys.
+   *
+   * Suppose that `revision` is 20, and that the live watcher will send the events from revision 18 on.
+   * 1. A watch "from now on" starts at 21, or later if its client may know more. `received` skips 18 to 20 for it.
+   * 2. A watch that resumes at 19 gets all its events from the live watcher too.
+   * 3. A watch that starts or resumes at 15 would miss 15 to 17. So it reads a replay first.
+   * 4. A new watch that starts at 19 also reads a replay, because only etcd knows whether 19 is compacted.
+   */
   #admit(watch: MemberWatch, own: Watcher, revision: number): void {
     const live = this.#joinable.get(own.name);
     if (live !== own) this.#leave(watch, this.#liveWatchers);
@@ -260,13 +283,15 @@ export class WatchGroup implements StreamOwner<Watcher> {
       this.serve(watch);
       return;
     }
+
     this.#join(watch, live);
     watch.startAfter(Math.max(revision, live.nextRevision - 1));
-    // Only etcd knows whether the start of a new watch is compacted.
-    const startsInPast = watch.isNew && watch.nextRevision <= revision;
-    if (!startsInPast && watch.nextRevision >= live.nextRevision)
-      this.#leave(watch, this.#replayWatchers);
+
+    const mayBeCompacted = watch.isNew && watch.nextRevision <= revision;
+    const needsReplay = mayBeCompacted || watch.nextRevision < live.nextRevision;
+    if (!needsReplay) this.#leave(watch, this.#replayWatchers);
     else if (!this.#replayWatchers.has(watch)) this.#startReplay(watch);
+
     // This does not wait for the replay, because etcd's Go client resumes its watches one after the other.
     watch.confirm(revision);
   }
@@ -275,9 +300,8 @@ export class WatchGroup implements StreamOwner<Watcher> {
     const { selection, nextRevision } = watch;
     let replay = this.#joinable.get(nameOf(selection, nextRevision));
     if (replay === undefined) {
-      this.#unsealedStream ??= new SharedStream(this.#ports, this);
-      this.#replayStreams.add(this.#unsealedStream);
-      replay = this.#createWatcher('replay', this.#unsealedStream, selection, nextRevision);
+      const stream = this.#replayStreams.forNewWatcher(this.#ports, this);
+      replay = this.#createWatcher('replay', stream, selection, nextRevision);
       this.#joinable.set(replay.name, replay);
     }
     this.#join(watch, replay);
@@ -287,25 +311,17 @@ export class WatchGroup implements StreamOwner<Watcher> {
   #continueReplay(replay: Watcher): void {
     const { watches, stream } = replay;
     this.#closeToJoins(replay);
+
     for (const watch of watches) {
       const live = this.#liveWatchers.get(watch);
       if (live === undefined) throw new Error('a watch has a replay, but no live watcher');
-      if (live.isConfirmed && watch.nextRevision >= live.nextRevision)
-        this.#leave(watch, this.#replayWatchers);
+      const hasCaughtUp = live.isConfirmed && watch.nextRevision >= live.nextRevision;
+      if (hasCaughtUp) this.#leave(watch, this.#replayWatchers);
     }
+
     const isUnread =
       stream.size === 1 && watches.size > 0 && [...watches].every(({ hasQueue }) => hasQueue);
-    if (!isUnread) return;
-    // A progress request may have sealed more streams than slow replays may keep.
-    const isAmongOldest = [...this.#replayStreams].indexOf(stream) + 1 < SLOW_REPLAY_STREAMS_MAX;
-    if (isAmongOldest && this.#trySeal(stream, SLOW_REPLAY_STREAMS_MAX)) stream.read(false);
-  }
-
-  /** Returns whether the replay stream is sealed now. */
-  #trySeal(stream: Stream, streamsMax: number): boolean {
-    if (stream === this.#unsealedStream && this.#replayStreams.size < streamsMax)
-      this.#unsealedStream = null;
-    return stream !== this.#unsealedStream;
+    if (isUnread) this.#replayStreams.tryPause(stream);
   }
 
   /** During its replay, a watch ignores its live watcher. */
@@ -314,7 +330,7 @@ export class WatchGroup implements StreamOwner<Watcher> {
   }
 
   #createWatcher(
-    kind: Watcher['kind'],
+    kind: WatcherKind,
     stream: Stream,
     selection: Selection,
     nextRevision: number,
@@ -328,7 +344,8 @@ export class WatchGroup implements StreamOwner<Watcher> {
 
   #join(watch: MemberWatch, watcher: Watcher): void {
     watcher.watches.add(watch);
-    (watcher.kind === 'replay' ? this.#replayWatchers : this.#liveWatchers).set(watch, watcher);
+    if (watcher.kind === 'replay') this.#replayWatchers.set(watch, watcher);
+    else this.#liveWatchers.set(watch, watcher);
   }
 
   /** A watcher ends with its last watch, and a stream with its last watcher. */
@@ -339,12 +356,13 @@ export class WatchGroup implements StreamOwner<Watcher> {
     watchers.delete(watch);
     watches.delete(watch);
     if (watches.size > 0) return;
+
     this.#closeToJoins(watcher);
     stream.remove(watcher);
     if (stream.size > 0) return;
+
     this.#replayStreams.delete(stream);
     if (stream === this.#liveStream) this.#liveStream = null;
-    if (stream === this.#unsealedStream) this.#unsealedStream = null;
   }
 
   #closeToJoins(watcher: Watcher): void {

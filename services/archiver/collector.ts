@@ -18,7 +18,7 @@ import { UNKNOWN_TIME, type Position } from './archive.js';
 import { lifeName } from './layout.js';
 import { catching, CallFailed, cluster, Compacted, isEtcd } from './ports.js';
 import type { ClusterIdentity, Host, LeaderStamp, Steps } from './ports.js';
-import { probe, Timekeeper } from './timekeeper.js';
+import { probe, Timekeeper, type Probe } from './timekeeper.js';
 
 /** How long a poll waits for a watch that is behind. */
 const CATCH_UP_MS = 1_000;
@@ -58,19 +58,23 @@ export interface Batch extends Position {
 
 const authLines = (auth: Auth): string[] => tableLines({ leases: new Map(), auth });
 
-/** Throws `CallFailed` if the connection now leads to another history. Returns the offset of `probe`. */
+/** Probes the cluster, and returns that probe. Throws `CallFailed` if the connection now leads to another history. */
 export function* confirmCluster(
   host: Host,
   { identity, sample }: Pick<Start, 'identity' | 'sample'>,
-): Steps<number | null> {
+): Steps<Probe> {
   const current = yield* probe(host);
   if (lifeName(current) !== lifeName(identity)) throw new CallFailed('the cluster has a new id');
-  if (!isEtcd(identity) || sample === null) return current.offsetMs;
-  // A wiped etcd keeps its id, and a watch continues without an error if the new data has reached the watch's revision.
-  const pair = yield* catching(Compacted, cluster('readKey', sample.pair.key, sample.revision));
-  if (pair instanceof Compacted || (pair && keyLine(pair) === keyLine(sample.pair)))
-    return current.offsetMs;
-  throw new CallFailed(`revision ${sample.revision} of etcd is no longer the archived one`);
+  if (isEtcd(identity) && sample !== null) yield* confirmSample(sample);
+  return current;
+}
+
+/** A wiped etcd keeps its id, so only its data shows the difference. A compacted sample proves nothing, and passes. */
+function* confirmSample({ pair, revision }: Sample): Steps<void> {
+  const found = yield* catching(Compacted, cluster('readKey', pair.key, revision));
+  if (found instanceof Compacted) return;
+  if (found && keyLine(found) === keyLine(pair)) return;
+  throw new CallFailed(`revision ${revision} of etcd is no longer the archived one`);
 }
 
 export class Collector {
@@ -78,12 +82,17 @@ export class Collector {
   readonly #identity: ClusterIdentity;
   readonly #bytesMax: number;
   readonly #times: Timekeeper;
-  /** These revisions have no stamps yet. The last revision may be partial. */
+
+  /** These revisions have no stamps yet. */
   readonly #received: ReceivedRevision[] = [];
+  /** Whether the watch will deliver more changes of the last received revision. */
   #isPartial = false;
   /** The watch has delivered all changes up to this revision. */
   #receivedRevision: number;
+  /** When the watch last delivered changes, or had a reason not to. */
   #progressAt: number;
+
+  /** The next batch. `take` may return these lines at any time. */
   #lines: string[] = [];
   #bytes = 0;
   #lastStamp: Position;
@@ -123,6 +132,11 @@ export class Collector {
   /**
    * Collects for `durationMs`. Returns whether the collector has caught up with the cluster.
    * After an error, only `take` may follow.
+   *
+   * The order is a safety rule: read everything, then confirm the cluster, and only then add to the batch. Otherwise:
+   * 1. The archive ends at revision 100. etcd is wiped, and its new data reaches revision 101.
+   * 2. The watch continues without an error, and delivers that revision.
+   * 3. `take` returns it, and the archive has a state that no cluster ever had.
    */
   *poll(durationMs: number, readsUsers: boolean): Steps<boolean> {
     const hasRelevoNodes = !isEtcd(this.#identity);
@@ -130,14 +144,18 @@ export class Collector {
       yield* this.#receive(durationMs, Infinity);
       const askedAt = this.#host.now();
       const isCurrent = yield* this.#catchUp();
+
+      // The watch does not deliver times, leases and users.
       const whole = this.#wholeRevisions();
       const stamps = hasRelevoNodes && whole.length > 0 ? yield* cluster('readStamps', whole) : [];
-      const ids = [...new Set(whole.flatMap(({ leases }) => [...leases]))];
-      const leases = ids.length === 0 ? null : yield* cluster('readLeases', ids);
+      const leaseIds = [...new Set(whole.flatMap(({ leases }) => [...leases]))];
+      const leases = leaseIds.length > 0 ? yield* cluster('readLeases', leaseIds) : null;
       const auth = isCurrent && readsUsers ? yield* cluster('readUsers') : null;
-      const offsetMs = yield* confirmCluster(this.#host, this.end);
-      if (!this.#times.setClock(offsetMs, this.#host.now()))
-        throw new CallFailed('the clocks have gone back');
+
+      const { offsetMs } = yield* confirmCluster(this.#host, this.end);
+      const isClockUsable = this.#times.setClock(offsetMs, this.#host.now());
+      if (!isClockUsable) throw new CallFailed('the clocks have gone back');
+
       if (leases !== null) this.#addLines(tableLines({ leases, auth: new Auth() }));
       this.#addWholeRevisions(stamps);
       if (isCurrent) this.#recordCaughtUp(askedAt, auth);
@@ -155,36 +173,51 @@ export class Collector {
     if (evenIfQuiet || this.#lines.length > 0) this.#stampQuietTime();
     const lines = this.#lines;
     if (lines.length === 0) return null;
+
     this.#lines = [];
     this.#bytes = 0;
     return { ...this.#lastStamp, lines };
   }
 
+  /** Receives up to the cluster's current revision, for a limited time. Returns whether that revision has arrived. */
   *#catchUp(): Steps<boolean> {
     const wanted = yield* cluster('readRevision');
     if (wanted < this.#receivedRevision)
       throw new CallFailed(`the cluster is back at revision ${wanted}`);
+
     yield* this.#receive(CATCH_UP_MS, wanted);
-    // In front of etcd, a revision that changes only a proxy's deduplication records gives the watch no event.
-    const mayLackRecords = isEtcd(this.#identity) && !this.isFull && !this.#isPartial;
-    if (mayLackRecords && this.#receivedRevision < wanted) {
-      if (yield* cluster('hasOnlyRecords', this.#receivedRevision, wanted))
-        this.#receivedRevision = wanted;
-    }
-    if (this.#receivedRevision >= wanted || this.isFull) this.#progressAt = this.#host.now();
+    if (isEtcd(this.#identity)) yield* this.#skipDeduplicationRecords(wanted);
+
+    const isCurrent = this.#receivedRevision >= wanted;
+    if (isCurrent || this.isFull) this.#progressAt = this.#host.now();
     if (this.#host.now() - this.#progressAt > SILENCE_MS_MAX)
       throw new CallFailed(`the watch delivers nothing after revision ${this.#receivedRevision}`);
-    return this.#receivedRevision >= wanted;
+    return isCurrent;
   }
 
+  /**
+   * In front of etcd, a revision that changes only a proxy's deduplication records gives the watch no event. If all
+   * revisions that are missing up to `wanted` are of this kind, they count as received.
+   */
+  *#skipDeduplicationRecords(wanted: number): Steps<void> {
+    const mayHaveUnreadEvents = this.isFull || this.#isPartial;
+    if (mayHaveUnreadEvents || this.#receivedRevision >= wanted) return;
+
+    const hasOnlyRecords = yield* cluster('hasOnlyRecords', this.#receivedRevision, wanted);
+    if (hasOnlyRecords) this.#receivedRevision = wanted;
+  }
+
+  /** Reads the watch until the time is over, the revision `wanted` has arrived, or the collector is full. */
   *#receive(durationMs: number, wanted: number): Steps<void> {
     const host = this.#host;
     const deadline = host.now() + durationMs;
     while (!this.isFull && this.#receivedRevision < wanted && host.now() < deadline) {
       const message = yield* cluster('receive', deadline - host.now());
       if (message === null) return;
-      for (const change of message.changes) this.#add(change);
+
+      for (const change of message.changes) this.#receiveChange(change);
       this.#isPartial = message.isPartial;
+
       const lastRevision = this.#received.at(-1)?.revision ?? 0;
       const wholeRevision = message.isPartial ? lastRevision - 1 : message.revision;
       this.#receivedRevision = Math.max(this.#receivedRevision, wholeRevision);
@@ -192,7 +225,7 @@ export class Collector {
     }
   }
 
-  #add(change: Pair): void {
+  #receiveChange(change: Pair): void {
     const { modRevision: revision, key, lease } = change;
     let last = this.#received.at(-1);
     if (last?.revision !== revision) {
@@ -200,6 +233,7 @@ export class Collector {
       last = { revision, key, receivedAt, lines: [], leases: new Set(), lastPut: null };
       this.#received.push(last);
     }
+
     const line = isTombstone(change) ? encodeOldVersion(change, /* sub */ 0) : keyLine(change);
     if (!isTombstone(change)) last.lastPut = change;
     if (isGrantedLease(lease)) last.leases.add(lease);
@@ -211,6 +245,7 @@ export class Collector {
     return this.#received.slice(0, this.#isPartial ? -1 : undefined);
   }
 
+  /** Moves the whole revisions into the batch. `stamps` has the same order, or is empty. */
   #addWholeRevisions(stamps: readonly LeaderStamp[]): void {
     const whole = this.#received.splice(0, this.#wholeRevisions().length);
     for (const [index, { revision, receivedAt, lines, lastPut }] of whole.entries()) {
@@ -221,21 +256,36 @@ export class Collector {
     }
   }
 
-  /**
-   * Records that nothing is missing up to `askedAt`. Changed users have no revision, so their stamp repeats the last
-   * revision.
-   */
+  /** Records that nothing is missing up to `askedAt`. `auth` is null if this poll has not read the users. */
   #recordCaughtUp(askedAt: number, auth: Auth | null): void {
+    // Null means that the clocks disagree now. That alone needs no stamp: the archive's time just does not advance.
     const timeMs = this.#times.complete(askedAt);
-    const stamp = { revision: this.#lastStamp.revision, timeMs: timeMs ?? UNKNOWN_TIME };
-    if (auth !== null && authLines(auth).join() !== authLines(this.#auth).join()) {
-      this.#addStamp(stamp);
-      this.#addLines(authLines(auth));
-      this.#auth = auth;
-      return;
-    }
-    if (timeMs === null || timeMs === this.#lastStamp.timeMs) return;
-    if (timeMs === UNKNOWN_TIME || this.#lastStamp.timeMs === UNKNOWN_TIME) this.#addStamp(stamp);
+
+    const usersChanged = auth !== null && authLines(auth).join() !== authLines(this.#auth).join();
+    if (usersChanged) this.#addUsers(auth, timeMs ?? UNKNOWN_TIME);
+    else if (timeMs !== null) this.#recordQuietTime(timeMs);
+  }
+
+  /** Changed users have no revision, so their stamp repeats the last revision. */
+  #addUsers(auth: Auth, timeMs: number): void {
+    this.#addStamp({ revision: this.#lastStamp.revision, timeMs });
+    this.#addLines(authLines(auth));
+    this.#auth = auth;
+  }
+
+  /**
+   * Records that nothing has changed up to `timeMs`. That needs a stamp at once only where a period of unknown time
+   * begins or ends, because a restore refuses the times in such a period:
+   * 1. Revision 7 has the stamp 10:00. The polls until 10:03 find no change, and only move `#quietUntilMs`.
+   * 2. The clocks jump ahead, so the next poll gets `UNKNOWN_TIME`. It stamps revision 7 with 10:03, and as unknown.
+   * 3. The next poll stamps revision 7 with 11:03. So a restore refuses only the times between 10:03 and 11:03.
+   */
+  #recordQuietTime(timeMs: number): void {
+    const last = this.#lastStamp;
+    if (timeMs === last.timeMs) return;
+
+    const bordersUnknownPeriod = timeMs === UNKNOWN_TIME || last.timeMs === UNKNOWN_TIME;
+    if (bordersUnknownPeriod) this.#addStamp({ revision: last.revision, timeMs });
     else this.#quietUntilMs = timeMs;
   }
 
@@ -248,6 +298,7 @@ export class Collector {
     // A restore refuses all times from the last stamp before a stamp with an unknown time. So that earlier stamp should
     // be as late as possible.
     if (position.timeMs === UNKNOWN_TIME) this.#stampQuietTime();
+
     this.#lines.push(encodeStamp({ ...position, user }));
     this.#lastStamp = position;
     this.#quietUntilMs = null;

@@ -3,18 +3,19 @@
  * from a crash: it compares the archive with the cluster (`resume.ts`), and goes on.
  *
  * A file has whole revisions, names the SHA-256 of the file before it, and is never overwritten. A restore returns the
- * exact keys of its moment, or refuses.
+ * exact keys of its moment, or refuses. `layout.ts` explains the words *series* and *base*.
  */
 import { Archive, UNKNOWN_TIME, Unusable } from './archive.js';
+import { BaseBudget } from './base-budget.js';
 import { Collector, type Start } from './collector.js';
-import { findExpired, Inventory } from './inventory.js';
+import { Inventory } from './inventory.js';
 import { BASE_FILE, fileName, lastFileOf, type Series } from './layout.js';
-import { catching, CallFailed, clock, cluster, isEtcd, store } from './ports.js';
+import { catching, CallFailed, clock, cluster, store } from './ports.js';
 import type { Call, Host, Steps } from './ports.js';
 import { resume } from './resume.js';
+import { Retention } from './retention.js';
 import { Conflict, prepareBase, SeriesWriter, type BasePlan } from './series-writer.js';
 import { probe } from './timekeeper.js';
-import { digestSeries } from './verify.js';
 
 const MIB = 1024 * 1024;
 const MINUTE_MS = 60_000;
@@ -49,9 +50,6 @@ const INTERVALS_PER_LISTING = 10;
 const LISTING_MS_PER_FILE = 100;
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 30_000;
-const CONCURRENT_DELETIONS = 16;
-/** This many extra bases in an hour are allowed, even if they exceed `extraBaseBytes`. */
-const EXTRA_BASES_MIN = 2;
 /** No changes are saved during the upload of a base. So after this many failures, the old series continues. */
 const ROLLOVER_ATTEMPTS_MAX = 3;
 /** After a stop, calls to the cluster may take this part of STOP_MS. The rest is left for the upload. */
@@ -72,25 +70,42 @@ interface OpenSeries {
   writer: SeriesWriter;
 }
 
+/** When the archiver uses the store. All times are values of `Host.now`. */
+interface Schedule {
+  /** The end of the interval, when the collected changes are saved. */
+  saveAt: number;
+  /** The next listing, which finds lost files and expired series. */
+  listAt: number;
+  /** The end of the backoff after a failure. */
+  retryAt: number;
+  /** The start of the last save that wrote a file. */
+  writtenAt: number;
+}
+
 export class Archiver {
   readonly #host: Host;
   readonly #config: ArchiverConfig;
   readonly #inventory = new Inventory();
+  readonly #budget: BaseBudget;
+  readonly #retention: Retention;
+
   #archive: Archive | null = null;
   #current: OpenSeries | null = null;
   #stoppedAt: number | null = null;
+
+  /** The failures since the archive was last up to date. Each one doubles the backoff. */
   #failures = 0;
   #hasGap = false;
   #isDamaged = false;
   /** True while a save is in progress or has failed, so that collected changes may be missing from the archive. */
   #isUnsaved = false;
-  #extraBases: { readonly at: number; readonly bytes: number }[] = [];
-  #conflictAt = -Infinity;
-  #retentionAt = -Infinity;
+  #lastConflictAt = -Infinity;
 
   constructor(host: Host, config: ArchiverConfig) {
     this.#host = host;
     this.#config = config;
+    this.#budget = new BaseBudget(config.extraBaseBytes);
+    this.#retention = new Retention(host, config.retentionMs, () => this.#isStopping());
   }
 
   /** Makes `run` save the collected changes and return. */
@@ -119,17 +134,21 @@ export class Archiver {
     return this.#isUnsaved || this.#isDamaged ? 'unsaved' : 'collected';
   }
 
+  /** Continues the last series if the cluster allows that. Otherwise begins a new series with a base. */
   *#open(): Steps<OpenSeries> {
     const host = this.#host;
     const fresh = new Archive(this.#config.location, host.createHash);
     yield* cluster('connect');
     const next = yield* resume(host, fresh, (name) => this.#noteDamage(name));
+
     // An `Archive` caches headers by name. Keep that cache, unless the names of lost files may be used again.
     if (this.#archive === null || this.#isDamaged || next.kind === 'base') this.#archive = fresh;
     const archive = this.#archive;
+
     if (next.kind === 'base') yield* this.#awaitBudget();
     const { writer, start } =
       next.kind === 'base' ? yield* this.#writeBase(archive, next.plan, Infinity) : next;
+
     this.#inventory.addVerified(writer);
     this.#isDamaged = false;
     return { archive, writer, collector: new Collector(host, start, this.#config.batchBytes) };
@@ -139,41 +158,85 @@ export class Archiver {
    * Returns after a stop, when the archive is up to date. While the store fails, this method keeps collecting changes.
    */
   *#follow(current: OpenSeries): Steps<void> {
+    const now = this.#host.now();
+    const schedule: Schedule = { saveAt: now, listAt: now, retryAt: now, writtenAt: now };
+    while (!this.#isStopping()) yield* this.#runRound(current, schedule);
+    yield* this.#finish(current, schedule);
+  }
+
+  /** Polls the cluster once. Then lists the archive, saves the changes and begins a new series, as each is due. */
+  *#runRound(current: OpenSeries, schedule: Schedule): Steps<void> {
     const host = this.#host;
-    const { intervalMs } = this.#config;
     const { collector } = current;
-    let saveAt = host.now();
-    let listAt = host.now();
-    let retryAt = host.now();
-    let writtenAt = host.now();
+    const dueAt = Math.max(schedule.saveAt, schedule.retryAt);
+    const dueInMs = Math.max(0, dueAt - host.now());
+    const endsInterval = dueInMs <= POLL_MS;
+
+    // A full collector does not wait for changes, so the rounds would spin during a backoff.
+    if (collector.isFull) yield* this.#pause(schedule.retryAt - host.now());
+    const isCurrent = yield* collector.poll(
+      Math.min(dueInMs, POLL_MS),
+      /* readsUsers */ endsInterval,
+    );
+    if (!endsInterval && host.now() < schedule.retryAt) return;
+
+    try {
+      yield* this.#listIfDue(current, schedule);
+      if (!endsInterval && !collector.isFull) return;
+
+      const startedAt = host.now();
+      yield* this.#saveOnSchedule(current, schedule, startedAt);
+      if (endsInterval) {
+        const { intervalMs } = this.#config;
+        schedule.saveAt = startedAt + (isCurrent ? intervalMs : Math.min(intervalMs, POLL_MS));
+        this.#report(isCurrent);
+      }
+
+      const hasTriedBase = yield* this.#rollOver(current);
+      if (hasTriedBase) schedule.listAt = host.now();
+    } catch (error) {
+      this.#backOff(schedule, error);
+    }
+  }
+
+  /** After a stop: saves without waiting for the interval, until the archive has all writes of the cluster. */
+  *#finish(current: OpenSeries, schedule: Schedule): Steps<void> {
+    const { collector } = current;
     for (;;) {
-      const isStopping = this.#stoppedAt !== null;
-      const dueAt = isStopping ? retryAt : Math.max(saveAt, retryAt);
-      const dueInMs = Math.max(0, dueAt - host.now());
-      if (collector.isFull) yield* this.#pause(retryAt - host.now());
-      const isDue = isStopping || dueInMs <= POLL_MS;
-      const isCurrent = yield* collector.poll(Math.min(dueInMs, POLL_MS), isDue);
-      const mustSave = isDue || collector.isFull;
-      if (!isDue && host.now() < retryAt) continue;
+      const backoffMs = Math.max(0, schedule.retryAt - this.#host.now());
+      if (collector.isFull) yield* this.#pause(backoffMs);
+      const isCurrent = yield* collector.poll(Math.min(backoffMs, POLL_MS), /* readsUsers */ true);
+
       try {
-        const { last } = current.writer;
-        if (!isStopping && host.now() >= listAt)
-          listAt = host.now() + (yield* this.#checkAndExpire(current));
-        if (!mustSave) continue;
-        const startedAt = host.now();
-        yield* this.#save(current, isStopping || startedAt >= writtenAt + CHECK_MS);
-        if (current.writer.last !== last) writtenAt = startedAt;
-        if (isDue) saveAt = startedAt + (isCurrent ? intervalMs : Math.min(intervalMs, POLL_MS));
-        const isFinished = isStopping && isCurrent;
-        if (isFinished) yield* this.#listAndVerify(current);
-        if (isDue) this.#report(isCurrent);
-        if (isFinished) return;
-        if (yield* this.#rollOver(current)) listAt = host.now();
+        yield* this.#save(current, /* evenIfQuiet */ true);
+        if (isCurrent) yield* this.#listAndVerify(current);
+        this.#report(isCurrent);
+        if (isCurrent) return;
       } catch (error) {
-        if (!(error instanceof CallFailed)) throw error;
-        retryAt = host.now() + this.#reportFailure(error);
+        this.#backOff(schedule, error);
       }
     }
+  }
+
+  /** Schedules the retry of a failed call. Throws any other error, because the series cannot simply continue. */
+  #backOff(schedule: Schedule, error: unknown): void {
+    if (!(error instanceof CallFailed)) throw error;
+    schedule.retryAt = this.#host.now() + this.#reportFailure(error);
+  }
+
+  *#listIfDue(current: OpenSeries, schedule: Schedule): Steps<void> {
+    const now = this.#host.now();
+    if (now < schedule.listAt) return;
+    const nextInMs = yield* this.#checkAndExpire(current);
+    schedule.listAt = now + nextInMs;
+  }
+
+  /** Saves the changes. Without changes, it writes a file only every CHECK_MS. */
+  *#saveOnSchedule(current: OpenSeries, schedule: Schedule, now: number): Steps<void> {
+    const lastFile = current.writer.last;
+    const evenIfQuiet = now >= schedule.writtenAt + CHECK_MS;
+    yield* this.#save(current, evenIfQuiet);
+    if (current.writer.last !== lastFile) schedule.writtenAt = now;
   }
 
   *#save({ writer, collector }: OpenSeries, evenIfQuiet: boolean): Steps<void> {
@@ -188,52 +251,65 @@ export class Archiver {
     const current = this.#current;
     if (!(error instanceof CallFailed || error instanceof Unusable || error instanceof Conflict))
       throw error;
+
     if (error instanceof Unusable) this.#noteDamage(error.file);
     const retryAt = host.now() + this.#reportFailure(error);
+
     // The cluster may never come back, and then we have the only copy of these changes.
     if (current !== null) yield* catching(Conflict, this.#saveCollected(current));
     this.#current = null;
+
     if (error instanceof Conflict) {
-      const isRepeated = host.now() < this.#conflictAt + HOUR_MS;
+      const isRepeated = host.now() < this.#lastConflictAt + HOUR_MS;
       if (isRepeated && current !== null) yield* catching(CallFailed, this.#standBy(current));
-      this.#conflictAt = host.now();
+      this.#lastConflictAt = host.now();
     }
+
     yield* this.#pause(retryAt - host.now());
   }
 
   *#saveCollected(current: OpenSeries): Steps<void> {
     while (this.#host.now() < this.deadline('store')) {
-      const failure = yield* catching(CallFailed, this.#save(current, false));
+      const failure = yield* catching(CallFailed, this.#save(current, /* evenIfQuiet */ false));
       if (!(failure instanceof CallFailed)) return;
       yield* this.#pause(this.#reportFailure(failure));
+
       // The store may be full. Deleting expired series makes room, but needs the cluster's clock.
-      if (this.#stoppedAt !== null) continue;
+      if (this.#isStopping()) continue;
       yield* catching(CallFailed, cluster('connect'));
       yield* catching(Unusable, catching(CallFailed, this.#checkAndExpire(current)));
     }
   }
 
   /**
-   * Waits while another archiver adds files. Otherwise each of the two archivers would read the
-   * series in every interval.
+   * Waits while another archiver adds files. Only the second conflict within an hour leads here:
+   * 1. Our next file exists already. It may be the last upload of an archiver that has ended since. So this archiver
+   *    reads the series again, and continues after that file.
+   * 2. Another conflict follows, so the other archiver is probably running. If both went on, each would read the
+   *    series again in every interval.
    */
   *#standBy({ archive, writer }: OpenSeries): Steps<void> {
     this.#host.log('waiting until the other program writes no more files');
     let lastSeenName: string | null = null;
-    while (this.#stoppedAt === null) {
+    while (!this.#isStopping()) {
       const series = (yield* archive.list()).get(writer.folder)?.at(-1);
       if (series === undefined) return;
+
       const file = lastFileOf(series);
       const header = yield* catching(Unusable, archive.readHeader(series, file));
       // An unreadable file is not from an archiver.
       if (fileName(series, file) === lastSeenName || header instanceof Unusable) return;
       lastSeenName = fileName(series, file);
+
       // A running archiver writes a file within this time, even without changes.
       yield* this.#pause(CHECK_MS + this.#config.intervalMs + RETRY_MS_MAX);
     }
   }
 
-  /** Returns the series of the life. Throws `Unusable` or `Conflict` unless the listing ends with exactly our files. */
+  /**
+   * Lists all series in the folder of the current series. Throws `Unusable` if one of our files is lost, and `Conflict`
+   * if another file follows them.
+   */
   *#listAndVerify({ archive, writer }: OpenSeries): Steps<Series[]> {
     const allSeries = (yield* archive.list()).get(writer.folder) ?? [];
     const lost = writer.findLost(allSeries);
@@ -247,55 +323,20 @@ export class Archiver {
     const { archive, writer } = current;
     const allSeries = yield* this.#listAndVerify(current);
     const { clockMs, offsetMs } = yield* probe(this.#host);
+
     const oldestMs = clockMs - this.#config.retentionMs;
     const hasGap = yield* this.#inventory.hasGap(archive, allSeries.slice(0, -1), writer, oldestMs);
     if (hasGap && !this.#hasGap) this.#host.log('the archive has a GAP: it lacks older revisions');
     this.#hasGap = hasGap;
-    if (offsetMs !== null && this.#host.now() >= this.#retentionAt) {
-      const keepFromMs = yield* this.#oldestToKeep(current, clockMs);
-      const expired = yield* findExpired(archive, allSeries, keepFromMs, clockMs);
-      const failure = yield* catching(CallFailed, this.#remove(current, expired));
-      if (failure instanceof CallFailed) {
-        // A store that forbids deletions still gets the changes.
-        this.#host.log(`old files stay: ${failure.message}`);
-        this.#retentionAt = this.#host.now() + HOUR_MS;
-      }
-    }
+
+    const clocksAgree = offsetMs !== null;
+    if (clocksAgree) yield* this.#retention.deleteExpired(current, allSeries, clockMs);
+
     const listingMs = allSeries.reduce(
       (sum, { sizes }) => sum + sizes.size * LISTING_MS_PER_FILE,
       0,
     );
     return Math.min(CHECK_MS, Math.max(INTERVALS_PER_LISTING * this.#config.intervalMs, listingMs));
-  }
-
-  /**
-   * Returns the start of the retention period, counted back from the leader's time of the last write if that time is
-   * known. So a clock that is ahead deletes nothing.
-   */
-  *#oldestToKeep({ collector }: OpenSeries, clockMs: number): Steps<number> {
-    const { identity, revision } = collector.end;
-    const [stamp] = isEtcd(identity) ? [] : yield* cluster('readStamps', [{ revision, key: '' }]);
-    const nowMs = Math.min(clockMs, stamp?.timeMs ?? Infinity);
-    return nowMs - this.#config.retentionMs;
-  }
-
-  /**
-   * Deletes the expired series, but first verifies the current series, which is intact if it still ends with the
-   * checksum that we wrote.
-   */
-  *#remove({ archive, writer }: OpenSeries, expired: readonly Series[]): Steps<void> {
-    if (expired.length === 0) return;
-    const { damage, last } = yield* digestSeries(archive, writer);
-    if (last.sha256 !== writer.last.sha256)
-      throw damage ?? new Unusable(last.name, `${last.name} differs from what was written`);
-    for (const series of expired) {
-      const names = [...series.sizes.keys()].map((file) => fileName(series, file));
-      while (names.length > 0) {
-        if (this.#stoppedAt !== null) return;
-        yield* store('remove', names.splice(-CONCURRENT_DELETIONS));
-      }
-      this.#host.log(`deleted the expired series of ${fileName(series, BASE_FILE)}`);
-    }
   }
 
   /**
@@ -308,14 +349,16 @@ export class Archiver {
     const isDue =
       writer.sizes.size > filesMax ||
       writer.changedBytes >= Math.max(changedBytesMin, writer.base.bytes);
-    if (!isDue || this.#stoppedAt !== null || !this.#hasBudget()) return false;
+    if (!isDue || this.#isStopping() || !this.#budget.allowsBase(this.#host.now())) return false;
+
     const from = { ...collector.end, sha256: writer.last.sha256 };
     const plan = { folder: writer.folder, id: writer.id + 1, identity: from.identity, from };
     const next = yield* catching(CallFailed, this.#writeBase(archive, plan, ROLLOVER_ATTEMPTS_MAX));
-    if (next instanceof CallFailed) this.#host.log(`the new base must wait: ${next.message}`);
-    else {
-      // This base was due and has succeeded, so it does not count against the budget.
-      this.#extraBases.pop();
+    if (next instanceof CallFailed) {
+      this.#host.log(`the new base must wait: ${next.message}`);
+    } else {
+      // `#writeBase` charges every base. This one was due and has succeeded, so it is no extra base.
+      this.#budget.refundLast();
       current.writer = next.writer;
     }
     return true;
@@ -330,7 +373,8 @@ export class Archiver {
     const host = this.#host;
     try {
       const { file, start, keys } = yield* prepareBase(host, plan);
-      this.#extraBases.push({ at: host.now(), bytes: file.bytes });
+      this.#budget.charge(host.now(), file.bytes);
+
       for (let attempts = 1; ; attempts++) {
         const result = yield* catching(CallFailed, store('create', file, 'scratch'));
         if (result === true) break;
@@ -338,10 +382,12 @@ export class Archiver {
         if (attempts >= attemptsMax || host.now() >= this.deadline('store')) throw result;
         yield* this.#pause(this.#reportFailure(result));
       }
+
       const writer = new SeriesWriter(host, plan, [file]);
       const { sha256 } = yield* archive.read(writer, BASE_FILE, () => undefined);
       if (sha256 !== file.sha256)
         throw archive.damaged(writer, BASE_FILE, 'it is not what was written');
+
       host.log(`wrote the base ${file.name}: revision ${file.revision}, ${keys} keys`);
       return { writer, start };
     } finally {
@@ -349,19 +395,15 @@ export class Archiver {
     }
   }
 
-  #hasBudget(): boolean {
-    this.#extraBases = this.#extraBases.filter(({ at }) => at > this.#host.now() - HOUR_MS);
-    const spent = this.#extraBases.reduce((sum, { bytes }) => sum + bytes, 0);
-    return this.#extraBases.length < EXTRA_BASES_MIN || spent < this.#config.extraBaseBytes;
-  }
-
   /**
    * Waits until the budget allows another base, or until a stop. Throws `CallFailed` after any wait,
-   * because the plan for the base is outdated then.
+   * because the plan for the base is outdated then. `run` logs that as a failed attempt, and plans again.
    */
   *#awaitBudget(): Steps<void> {
-    const mustWait = (): boolean => !this.#hasBudget() && this.#stoppedAt === null;
+    const mustWait = (): boolean =>
+      !this.#budget.allowsBase(this.#host.now()) && !this.#isStopping();
     if (!mustWait()) return;
+
     this.#host.log('the new base must wait: the bases of the last hour have used up their budget');
     while (mustWait()) {
       this.#report(false);
@@ -370,8 +412,12 @@ export class Archiver {
     throw new CallFailed('the new base is overdue');
   }
 
+  #isStopping(): boolean {
+    return this.#stoppedAt !== null;
+  }
+
   *#pause(durationMs: number): Steps<void> {
-    const limitMs = this.#stoppedAt === null ? Infinity : STOP_RETRY_MS;
+    const limitMs = this.#isStopping() ? STOP_RETRY_MS : Infinity;
     yield* clock('pause', Math.max(0, Math.min(durationMs, limitMs)));
   }
 
@@ -382,7 +428,7 @@ export class Archiver {
 
   /** Reports a failure. Returns the time until the next attempt. */
   #reportFailure({ message }: Error): number {
-    const limitMs = this.#stoppedAt === null ? RETRY_MS_MAX : STOP_RETRY_MS;
+    const limitMs = this.#isStopping() ? STOP_RETRY_MS : RETRY_MS_MAX;
     const pauseMs = Math.min(limitMs, RETRY_MS_MIN * 2 ** this.#failures);
     this.#failures += 1;
     this.#host.log(`${message} (next attempt in ${pauseMs / 1_000} s)`);
@@ -393,6 +439,7 @@ export class Archiver {
   #report(isCurrent: boolean): void {
     if (isCurrent && this.#failures > 0) this.#host.log('the archive is up to date again');
     if (isCurrent) this.#failures = 0;
+
     const saved = isCurrent ? this.#current?.writer.last : undefined;
     this.#host.report({
       isCurrent,

@@ -2,6 +2,13 @@
  * The connection to one member of an etcd cluster. This class makes the member look like a node to the router. The
  * class polls the member's status, because etcd does not push the status, and turns each request of the router into
  * gRPC calls.
+ *
+ * A member is in one of four phases:
+ * - *dialling*: it has a channel, and waits for its first poll. If that poll fails, it backs off.
+ * - *connected*: a poll has succeeded, and the router uses the member. It backs off if the channel breaks, or if
+ *   several polls time out.
+ * - *backing off*: it has no channel, and dials again after a delay.
+ * - *closed*: it has no channel, and never dials again.
  */
 import process from 'node:process';
 import {
@@ -135,7 +142,21 @@ export class EtcdMember {
   readonly #cluster: MemberContext;
   readonly #log: Log;
   readonly #writeTarget: WriteTarget;
+  readonly #slowReads = new SlowReads();
+  readonly #electionWatch = new ElectionWatch();
+  /** The replies of this turn of the event loop, which become one event of the router. */
+  #replies: Reply[] = [];
+
+  // The phase.
+  /** Each dial has a new channel. So a callback that holds another channel is outdated, and must do nothing. */
   #client: Client | null = null;
+  /** True between the events `node-connected` and `node-lost`. */
+  #isConnected = false;
+  #isClosed = false;
+  /** Starts the next poll while the member is connected, and the next dial while it backs off. */
+  #pollOrDialTimer: NodeJS.Timeout | undefined;
+
+  // These fields start afresh with each connection.
   /**
    * The check of clients' tokens. Each connection gets a new `TokenCheck`, because a wiped member has a shorter log.
    */
@@ -147,26 +168,22 @@ export class EtcdMember {
   #fastConnection: ClientConnection | null = null;
   /** The proxy's own login, while it runs at this member. */
   #ownLogin: Promise<Uint8Array> | null = null;
-  /** The replies of this turn of the event loop, which become one event of the router. */
-  #replies: Reply[] = [];
-  #timer: NodeJS.Timeout | undefined;
-  #isConnected = false;
   /**
    * The newest revision seen before this connection. Null after `#checkHistory` has compared this revision with the
    * member's revision.
    */
   #seenBeforeDial: SeenRevision | null = null;
-  /** The number of polls that have timed out since the member last answered anything. */
-  #pollTimeouts = 0;
-  readonly #slowReads = new SlowReads();
-  readonly #electionWatch = new ElectionWatch();
+
+  // The record of failures, which outlives a connection.
   readonly #dialTimeout = new ConnectTimeout(DIAL_TIMEOUT_MS);
   #backoffDoublings = 0;
-  #isClosed = false;
+  /** The number of polls that have timed out since the member last answered anything. */
+  #pollTimeouts = 0;
   /** The last error of a poll, so that the same error is logged only once. */
   #lastPollError = '';
   /** Connections that have failed or broken since the start. */
   failuresTotal = 0;
+
   /** The last status that the member has reported. Null while the member is not connected. */
   status: StatusResponse | null = null;
 
@@ -188,11 +205,18 @@ export class EtcdMember {
     return this.#client;
   }
 
+  get isLeader(): boolean {
+    return this.status !== null && this.status.leader === this.status.header?.memberId;
+  }
+
+  // Connecting and disconnecting.
+
   dial(): void {
     if (this.#isClosed) return;
     const client = this.#openClient();
     this.#client = client;
     this.#seenBeforeDial = this.#cluster.history.seen;
+
     const startedAt = performance.now();
     // The poll also runs if the channel is not ready. The poll's error then has the reason.
     client.waitForReady(Date.now() + this.#dialTimeout.ms, () => {
@@ -217,22 +241,208 @@ export class EtcdMember {
     this.#dialTimeout.record(isAlive ? waitMs : 0);
   }
 
+  #onConnected(client: Client, { header, version }: StatusResponse): void {
+    this.#isConnected = true;
+    this.#backoffDoublings = 0;
+    this.#log('debug', 'member-connected', {
+      message: `is connected to etcd ${version} at ${this.address}`,
+      member: this.address,
+      id: String(header?.memberId),
+      version,
+    });
+
+    const welcome: Welcome = {
+      protocol: 0,
+      clusterId: String(header?.clusterId ?? ''),
+      name: this.#cluster.displayName(this.id),
+      nodeId: this.id,
+      // A limit of 0 means "no limit".
+      requestsMax: 0,
+      bytesMax: WINDOW_BYTES,
+      sessionTimeoutMs: SESSION_TTL_SECONDS * 1_000,
+      release: version,
+    };
+    this.#cluster.emit({ type: 'node-connected', node: this.id, welcome });
+
+    const channel = client.getChannel();
+    // The callback runs when the channel leaves the state READY.
+    channel.watchConnectivityState(connectivityState.READY, Infinity, () => {
+      if (this.#client === client) this.#onLost();
+    });
+  }
+
+  #onLost(): void {
+    this.#flushReplies();
+    this.#disconnect();
+    this.status = null;
+    if (this.#isConnected) {
+      this.#isConnected = false;
+      this.#cluster.emit({ type: 'node-lost', node: this.id });
+    }
+
+    if (!this.#isClosed) this.#backOff();
+  }
+
+  #backOff(): void {
+    this.failuresTotal += 1;
+    const delayMs = BACKOFF_MS_MIN * 2 ** this.#backoffDoublings;
+    this.#pollOrDialTimer = setTimeout(() => this.dial(), delayMs);
+    this.#backoffDoublings = Math.min(this.#backoffDoublings + 1, BACKOFF_DOUBLINGS_MAX);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#disconnect();
   }
 
   #disconnect(): void {
-    clearTimeout(this.#timer);
+    clearTimeout(this.#pollOrDialTimer);
     this.#electionWatch.close();
     const client = this.#client;
     this.#client = null;
     this.#ownLogin = null;
     this.#tokens = new TokenCheck(() => this.#readCurrentStatus());
+
     this.watches.clear();
     client?.close();
     this.#fastConnection?.destroy('the connection to the member was closed');
   }
+
+  // Polling the status.
+
+  /** Reads the member's status, reports it to the router, and schedules the next poll. */
+  async #poll(client: Client): Promise<void> {
+    try {
+      const message = await this.asProxy(POLL_TIMEOUT_MS)('Status', NO_BYTES);
+      const status = decode(StatusResponse, message);
+      await this.#checkHistory(status);
+      if (this.#client !== client) return;
+      this.#onStatus(client, status);
+    } catch (error) {
+      if (this.#client !== client) return;
+      this.#logPollError(error);
+      if (isTimeout(error)) this.#onPollTimeout();
+      if (!this.#isConnected || this.#pollTimeouts >= POLL_TIMEOUTS_MAX) {
+        this.#onLost();
+        return;
+      }
+    }
+
+    this.watches.tick();
+
+    const hasLeader = this.status !== null && this.status.leader !== 0;
+    const pauseMs = hasLeader ? POLL_MS : POLL_WITHOUT_LEADER_MS;
+    this.#pollOrDialTimer = setTimeout(() => void this.#poll(client), pauseMs);
+  }
+
+  #onStatus(client: Client, status: StatusResponse): void {
+    this.#lastPollError = '';
+    this.#pollTimeouts = 0;
+    this.status = status;
+    this.#tokens.recordStatus(status);
+
+    if (status.leader !== 0) this.#electionWatch.open(client);
+    this.#probeSlowReads();
+
+    this.#cluster.recordStatus(this.id, status);
+    if (!this.#isConnected) this.#onConnected(client, status);
+    this.#cluster.emit({ type: 'node-state', node: this.id, state: this.#toNodeState(status) });
+  }
+
+  /**
+   * Counts the timeout, and drops the proxy's own token if that may be the cause:
+   * 1. The proxy has a token that names log index 500 (token-check.ts).
+   * 2. The cluster is wiped. All connections break, and the new log is shorter.
+   * 3. Each member waits for index 500 before it checks the token. So each first poll times out.
+   * 4. The proxy logs in again only after a refusal. With this token, it would never connect.
+   */
+  #onPollTimeout(): void {
+    this.#pollTimeouts += 1;
+    const mayBeWiped = !this.#cluster.hasLeader && !this.#isConnected;
+    if (mayBeWiped) this.#cluster.user.forgetToken();
+  }
+
+  /** While reads take long, a small read shows whether the member still answers (proxy/over-etcd/slow-reads.ts). */
+  #probeSlowReads(): void {
+    if (!this.#slowReads.startProbe(performance.now())) return;
+    // After a failed probe, the router moves the reads by itself.
+    this.#catchUp().then(this.#recordProgress, () => undefined);
+  }
+
+  /** Keeps the router from retrying calls that are only slow. */
+  readonly #recordProgress = (): void => {
+    if (!this.#isConnected || !this.#slowReads.recordProgress(performance.now())) return;
+    this.#pollTimeouts = 0;
+    // This is deferred, because the connection is still reading its frames.
+    process.nextTick(() => this.#cluster.emit({ type: 'node-receiving', node: this.id }));
+  };
+
+  /**
+   * Checks whether the cluster was wiped or restored. This must happen before the router learns of a leader, because
+   * the router's waiting writes would raise the revision and hide that the revision went back.
+   */
+  async #checkHistory({ header, leader, isLearner }: StatusResponse): Promise<void> {
+    const before = this.#seenBeforeDial;
+    if (before === null || leader === 0 || isLearner) return;
+    try {
+      const { history } = this.#cluster;
+      if (history.isBehind(before, header?.revision ?? 0)) {
+        history.verify(before, await this.readRevision());
+      }
+      if (this.#seenBeforeDial === before) this.#seenBeforeDial = null;
+    } catch (error) {
+      // The next poll repeats the check.
+      this.#log('debug', 'revision-not-checked', {
+        message: `revision not checked at ${this.address}`,
+        member: this.address,
+        error,
+      });
+    }
+  }
+
+  #logPollError(error: unknown): void {
+    const message = extractCause(errorText(error)) + suggestRemedy(error);
+    if (message === this.#lastPollError) return;
+    this.#lastPollError = message;
+    this.#log('warn', 'member-does-not-answer', {
+      message: `the member at ${this.address} does not answer: ${message}`,
+      member: this.address,
+    });
+  }
+
+  /** Converts etcd's status to the state of a node. Fields that etcd does not have stay empty. */
+  #toNodeState(status: StatusResponse): NodeState {
+    const { header, leader, raftTerm, raftIndex, raftAppliedIndex, isLearner, version } = status;
+    const isLeader = leader !== 0 && leader === header?.memberId;
+    const voterRole = isLeader ? NodeRole.leader : NodeRole.follower;
+
+    // Each member reports all alarms. Alarms must not set `problem`: the router would then avoid every member, even for
+    // the request that disarms the alarm.
+    const corruption = status.errors.find(
+      (text) => text.includes('CORRUPT') && text.includes(`memberID:${header?.memberId ?? 0} `),
+    );
+    return {
+      ...unknownNodeState(this.id, this.#cluster.displayName(this.id)),
+      address: this.address,
+      role: isLearner ? NodeRole.learner : voterRole,
+      term: raftTerm,
+      leader: this.#cluster.toNodeId(leader),
+      lastIndex: raftIndex,
+      commitIndex: raftIndex,
+      appliedIndex: raftAppliedIndex,
+      revision: header?.revision ?? 0,
+      // etcd does not report its restarts, but each restart breaks the connection.
+      incarnation: `${header?.memberId ?? 0}/${this.failuresTotal}`,
+      voters: this.#cluster.voterCount,
+      release: `etcd-${version}`,
+      dataBytes: status.dbSizeInUse,
+      dataLimitBytes: status.dbSizeQuota,
+      electionTimeoutMs: this.#electionWatch.electionTimeoutMs,
+      ...(corruption !== undefined && { stateDifference: corruption }),
+    };
+  }
+
+  // Answering the router's requests.
 
   send(requests: readonly Request[]): void {
     for (const request of requests) {
@@ -243,6 +453,83 @@ export class EtcdMember {
       else void this.#answer(request);
     }
   }
+
+  /** Carries out a request that has exactly one reply. */
+  async #answer(request: Request): Promise<void> {
+    const { id, kind, session, timeoutMs } = request;
+    const method = methodWithNumber(request.method)?.name;
+    const readsKeys = kind !== RequestKind.write && (method === 'Range' || method === 'Txn');
+    if (readsKeys) this.#slowReads.begin(performance.now());
+
+    let reply = emptyReply(id, Outcome.ok);
+    reply.linearizable = kind !== RequestKind.staleRead;
+    try {
+      const { sessions } = this.#cluster;
+      if (kind === RequestKind.openSession) {
+        reply.session = await sessions.open(this.asProxy(timeoutMs));
+      } else if (method !== undefined) {
+        reply.payload = await this.#execute(request, method);
+      } else if (kind === RequestKind.closeSession) {
+        await sessions.close(session, this.asProxy(timeoutMs));
+      } else {
+        // The router's only other request without a method is `keepAlive`.
+        await sessions.keepAlive(session, this.asProxy(timeoutMs));
+      }
+    } catch (error) {
+      const isSentOnce = kind === RequestKind.write && session === 0;
+      reply = toFailure(id, error, isSentOnce);
+    }
+
+    if (readsKeys) this.#slowReads.end(performance.now());
+    this.reply(reply);
+  }
+
+  #execute(request: Request, method: MethodName): Promise<Uint8Array> {
+    const { timeoutMs, payload: message, caller } = request;
+    const token = clientToken(caller);
+
+    // cluster.ts gives each read a `ReadingCaller`, which reserves the memory for the response.
+    if (caller instanceof ReadingCaller) {
+      return caller.receive(
+        collectBeforeHuge(this.#cluster.memory, (tryReserve) =>
+          this.invoke(method, message, token, timeoutMs, tryReserve),
+        ),
+      );
+    }
+
+    // A write without a session is not deduplicated.
+    if (request.session === 0) return this.#write(method, message, token, timeoutMs);
+    return this.#cluster.sessions.write(request, { method, message, token }, this.#writeTarget);
+  }
+
+  #write(
+    method: MethodName,
+    message: Uint8Array,
+    token: string,
+    timeoutMs: number,
+  ): Promise<Uint8Array> {
+    return receiveWriteResponse(this.#cluster.memory, (tryReserve) =>
+      this.invoke(method, message, token, timeoutMs, tryReserve),
+    );
+  }
+
+  /** Gives a reply to the router, together with the other replies of this turn of the event loop. */
+  reply(reply: Reply): void {
+    if (!this.#isConnected) return;
+    if (reply.outcome === Outcome.ok) this.#pollTimeouts = 0;
+
+    reply.servedBy = this.id;
+    this.#replies.push(reply);
+    if (this.#replies.length === 1) process.nextTick(() => this.#flushReplies());
+  }
+
+  #flushReplies(): void {
+    const replies = this.#replies;
+    this.#replies = [];
+    if (replies.length > 0) this.#cluster.emit({ type: 'node-replies', node: this.id, replies });
+  }
+
+  // Calling etcd.
 
   /**
    * Makes a unary call at this member, and rejects with etcd's error. A `timeoutMs` of 0 means no limit. On the fast
@@ -272,28 +559,6 @@ export class EtcdMember {
     return response;
   };
 
-  /** Resolves when the member has reached the leader's commit index. Even a read that etcd refuses waits for that. */
-  async #catchUp(): Promise<void> {
-    await this.readRevision().catch((error: unknown) => {
-      if (!wasRefused(error)) throw error;
-    });
-  }
-
-  /** Keeps the router from retrying calls that are only slow. */
-  readonly #recordProgress = (): void => {
-    if (!this.#isConnected || !this.#slowReads.recordProgress(performance.now())) return;
-    this.#pollTimeouts = 0;
-    // This is deferred, because the connection is still reading its frames.
-    process.nextTick(() => this.#cluster.emit({ type: 'node-receiving', node: this.id }));
-  };
-
-  async #readCurrentStatus(): Promise<StatusResponse> {
-    // A learner serves no linearizable read.
-    if (this.status?.isLearner !== true) await this.#catchUp();
-    const status = await this.asProxy(POLL_TIMEOUT_MS)('Status', NO_BYTES);
-    return decode(StatusResponse, status);
-  }
-
   #call(
     method: MethodName,
     message: Uint8Array,
@@ -302,12 +567,14 @@ export class EtcdMember {
     tryReserve?: (bytes: number) => boolean,
   ): Promise<Uint8Array> {
     if (this.#client === null) return Promise.reject(notConnectedError());
+
     const { path } = METHODS[method];
     const isFrequent = method === 'LeaseKeepAlive' || path.startsWith('/etcdserverpb.KV/');
     if (isFrequent) {
       const headers = createAuthHeaders(token);
       return this.#openFastConnection().call(path, message, headers, timeoutMs, tryReserve);
     }
+
     const client = this.#client;
     const metadata = createAuthMetadata(token);
     const options = timeoutMs === NO_TIMEOUT ? {} : { deadline: Date.now() + timeoutMs };
@@ -348,61 +615,7 @@ export class EtcdMember {
     return this.#client?.makeServerStreamRequest(path, asBuffer, asBuffer, request, metadata);
   }
 
-  get isLeader(): boolean {
-    return this.status !== null && this.status.leader === this.status.header?.memberId;
-  }
-
-  async #answer(request: Request): Promise<void> {
-    const { id, kind, session, timeoutMs } = request;
-    const method = methodWithNumber(request.method)?.name;
-    let reply = emptyReply(id, Outcome.ok);
-    reply.linearizable = kind !== RequestKind.staleRead;
-    const readsKeys = kind !== RequestKind.write && (method === 'Range' || method === 'Txn');
-    if (readsKeys) this.#slowReads.begin(performance.now());
-    try {
-      const { sessions } = this.#cluster;
-      if (kind === RequestKind.openSession)
-        reply.session = await sessions.open(this.asProxy(timeoutMs));
-      else if (method !== undefined) reply.payload = await this.#execute(request, method);
-      else if (kind === RequestKind.closeSession)
-        await sessions.close(session, this.asProxy(timeoutMs));
-      else await sessions.keepAlive(session, this.asProxy(timeoutMs));
-    } catch (error) {
-      const isSentOnce = kind === RequestKind.write && session === 0;
-      reply =
-        error instanceof SessionExpired
-          ? failure(id, Outcome.refused, 'session-expired', 'the lease of the proxy has ended')
-          : toErrorReply(id, error, isSentOnce);
-    }
-    if (readsKeys) this.#slowReads.end(performance.now());
-    this.reply(reply);
-  }
-
-  #execute(request: Request, method: MethodName): Promise<Uint8Array> {
-    const { timeoutMs, payload: message, caller } = request;
-    const token = clientToken(caller);
-    if (caller instanceof ReadingCaller) {
-      return caller.receive(
-        collectBeforeHuge(this.#cluster.memory, (tryReserve) =>
-          this.invoke(method, message, token, timeoutMs, tryReserve),
-        ),
-      );
-    }
-    // A write without a session is not deduplicated.
-    if (request.session === 0) return this.#write(method, message, token, timeoutMs);
-    return this.#cluster.sessions.write(request, { method, message, token }, this.#writeTarget);
-  }
-
-  #write(
-    method: MethodName,
-    message: Uint8Array,
-    token: string,
-    timeoutMs: number,
-  ): Promise<Uint8Array> {
-    return receiveWriteResponse(this.#cluster.memory, (tryReserve) =>
-      this.invoke(method, message, token, timeoutMs, tryReserve),
-    );
-  }
+  // Calling etcd as the proxy's own user.
 
   /** Returns a function that makes calls with the proxy's own rights. */
   asProxy(timeoutMs: number): Invoke {
@@ -418,9 +631,10 @@ export class EtcdMember {
    * a timeout.
    */
   #logIn(request: Uint8Array): Promise<Uint8Array> {
-    return (this.#ownLogin ??= this.#call('Authenticate', request, '', NO_TIMEOUT).finally(() => {
+    this.#ownLogin ??= this.#call('Authenticate', request, '', NO_TIMEOUT).finally(() => {
       this.#ownLogin = null;
-    }));
+    });
+    return this.#ownLogin;
   }
 
   /** Returns the cluster's current revision, from a linearizable read. */
@@ -430,160 +644,25 @@ export class EtcdMember {
     return decode(RangeResponse, response).header?.revision ?? 0;
   }
 
-  /** Gives a reply to the router, together with the other replies of this turn of the event loop. */
-  reply(reply: Reply): void {
-    if (!this.#isConnected) return;
-    if (reply.outcome === Outcome.ok) this.#pollTimeouts = 0;
-    reply.servedBy = this.id;
-    if (this.#replies.push(reply) === 1) process.nextTick(() => this.#flushReplies());
-  }
-
-  #flushReplies(): void {
-    const replies = this.#replies;
-    this.#replies = [];
-    if (replies.length > 0) this.#cluster.emit({ type: 'node-replies', node: this.id, replies });
-  }
-
-  /** Reads the member's status, reports it to the router, and schedules the next poll. */
-  async #poll(client: Client): Promise<void> {
-    try {
-      const message = await this.asProxy(POLL_TIMEOUT_MS)('Status', NO_BYTES);
-      const status = decode(StatusResponse, message);
-      await this.#checkHistory(status);
-      if (this.#client !== client) return;
-      this.#lastPollError = '';
-      this.#pollTimeouts = 0;
-      this.status = status;
-      this.#tokens.recordStatus(status);
-      if (status.leader !== 0) this.#electionWatch.open(client);
-      // After a failed probe, the router moves the reads by itself.
-      if (this.#slowReads.startProbe(performance.now()))
-        this.#catchUp().then(this.#recordProgress, () => undefined);
-      this.#cluster.recordStatus(this.id, status);
-      if (!this.#isConnected) this.#onConnected(client, status);
-      this.#cluster.emit({ type: 'node-state', node: this.id, state: this.#toNodeState(status) });
-    } catch (error) {
-      if (this.#client !== client) return;
-      this.#logPollError(error);
-      if (isTimeout(error)) this.#pollTimeouts += 1;
-      if (isTimeout(error) && !this.#cluster.hasLeader && !this.#isConnected)
-        this.#cluster.user.forgetToken();
-      if (!this.#isConnected || this.#pollTimeouts >= POLL_TIMEOUTS_MAX) {
-        this.#onLost();
-        return;
-      }
-    }
-    this.watches.tick();
-    const hasLeader = this.status !== null && this.status.leader !== 0;
-    const pauseMs = hasLeader ? POLL_MS : POLL_WITHOUT_LEADER_MS;
-    this.#timer = setTimeout(() => void this.#poll(client), pauseMs);
-  }
-
-  /**
-   * Checks whether the cluster was wiped or restored. This must happen before the router learns of a leader, because
-   * the router's waiting writes would raise the revision and hide that the revision went back.
-   */
-  async #checkHistory({ header, leader, isLearner }: StatusResponse): Promise<void> {
-    const before = this.#seenBeforeDial;
-    if (before === null || leader === 0 || isLearner) return;
-    try {
-      const { history } = this.#cluster;
-      if (history.isBehind(before, header?.revision ?? 0)) {
-        history.verify(before, await this.readRevision());
-      }
-      if (this.#seenBeforeDial === before) this.#seenBeforeDial = null;
-    } catch (error) {
-      // The next poll repeats the check.
-      this.#log('debug', 'revision-not-checked', {
-        message: `revision not checked at ${this.address}`,
-        member: this.address,
-        error,
-      });
-    }
-  }
-
-  #logPollError(error: unknown): void {
-    const message = extractCause(errorText(error)) + suggestRemedy(error);
-    if (message === this.#lastPollError) return;
-    this.#lastPollError = message;
-    this.#log('warn', 'member-does-not-answer', {
-      message: `the member at ${this.address} does not answer: ${message}`,
-      member: this.address,
+  /** Resolves when the member has reached the leader's commit index. Even a read that etcd refuses waits for that. */
+  async #catchUp(): Promise<void> {
+    await this.readRevision().catch((error: unknown) => {
+      if (!wasRefused(error)) throw error;
     });
   }
 
-  #onConnected(client: Client, { header, version }: StatusResponse): void {
-    this.#isConnected = true;
-    this.#backoffDoublings = 0;
-    this.#log('debug', 'member-connected', {
-      message: `is connected to etcd ${version} at ${this.address}`,
-      member: this.address,
-      id: String(header?.memberId),
-      version,
-    });
-    const welcome: Welcome = {
-      protocol: 0,
-      clusterId: String(header?.clusterId ?? ''),
-      name: this.#cluster.displayName(this.id),
-      nodeId: this.id,
-      // A limit of 0 means "no limit".
-      requestsMax: 0,
-      bytesMax: WINDOW_BYTES,
-      sessionTimeoutMs: SESSION_TTL_SECONDS * 1_000,
-      release: version,
-    };
-    this.#cluster.emit({ type: 'node-connected', node: this.id, welcome });
-    const channel = client.getChannel();
-    // The callback runs when the channel leaves the state READY.
-    channel.watchConnectivityState(connectivityState.READY, Infinity, () => {
-      if (this.#client === client) this.#onLost();
-    });
+  async #readCurrentStatus(): Promise<StatusResponse> {
+    // A learner serves no linearizable read.
+    if (this.status?.isLearner !== true) await this.#catchUp();
+    const status = await this.asProxy(POLL_TIMEOUT_MS)('Status', NO_BYTES);
+    return decode(StatusResponse, status);
   }
+}
 
-  #onLost(): void {
-    this.#flushReplies();
-    this.#disconnect();
-    this.status = null;
-    if (this.#isConnected) {
-      this.#isConnected = false;
-      this.#cluster.emit({ type: 'node-lost', node: this.id });
-    }
-    if (this.#isClosed) return;
-    this.failuresTotal += 1;
-    this.#timer = setTimeout(() => this.dial(), BACKOFF_MS_MIN * 2 ** this.#backoffDoublings);
-    this.#backoffDoublings = Math.min(this.#backoffDoublings + 1, BACKOFF_DOUBLINGS_MAX);
-  }
-
-  /** Converts etcd's status to the state of a node. Fields that etcd does not have stay empty. */
-  #toNodeState(status: StatusResponse): NodeState {
-    const { header, leader, raftTerm, raftIndex, raftAppliedIndex, isLearner, version } = status;
-    const isLeader = leader !== 0 && leader === header?.memberId;
-    const voterRole = isLeader ? NodeRole.leader : NodeRole.follower;
-    // Each member reports all alarms. Alarms must not set `problem`: the router would then avoid every member, even for
-    // the request that disarms the alarm.
-    const corruption = status.errors.find(
-      (text) => text.includes('CORRUPT') && text.includes(`memberID:${header?.memberId ?? 0} `),
-    );
-    return {
-      ...unknownNodeState(this.id, this.#cluster.displayName(this.id)),
-      address: this.address,
-      role: isLearner ? NodeRole.learner : voterRole,
-      term: raftTerm,
-      leader: this.#cluster.toNodeId(leader),
-      lastIndex: raftIndex,
-      commitIndex: raftIndex,
-      appliedIndex: raftAppliedIndex,
-      revision: header?.revision ?? 0,
-      // etcd does not report its restarts, but each restart breaks the connection.
-      incarnation: `${header?.memberId ?? 0}/${this.failuresTotal}`,
-      voters: this.#cluster.voterCount,
-      release: `etcd-${version}`,
-      dataBytes: status.dbSizeInUse,
-      dataLimitBytes: status.dbSizeQuota,
-      electionTimeoutMs: this.#electionWatch.electionTimeoutMs,
-      ...(corruption !== undefined && { stateDifference: corruption }),
-    };
-  }
+function toFailure(id: number, error: unknown, isSentOnce: boolean): Reply {
+  if (error instanceof SessionExpired)
+    return failure(id, Outcome.refused, 'session-expired', 'the lease of the proxy has ended');
+  return toErrorReply(id, error, isSentOnce);
 }
 
 /** Extracts the cause from an error text of grpc-js. The rest has a timestamp, which would make each error look new. */

@@ -6,7 +6,8 @@ import { asAdmitted, laneOfMethod, type Admission } from '#core/admission/admiss
 import type { Ticket } from '#core/admission/fair-queue.js';
 import { errorRule } from '#core/api/errors.js';
 import { METHODS, type Method } from '#core/api/methods.js';
-import { mayOmitPairs, withPairs, type Reads } from '#core/api/omitted-pairs.js';
+import { mayOmitPairs, withPairs } from '#core/api/omitted-pairs.js';
+import type { Reads } from '#core/api/step-reader.js';
 import {
   emptyRequest,
   failure,

@@ -2,26 +2,31 @@
  * The frames of the envelope protocol between clients, proxies and nodes. A `Request` opens a call. The call gets any
  * number of streamed messages (`Reply` with `more`), and then exactly one result. A put gets only the result. The
  * frames have the shape of the types that are generated from relevo/v1/envelope.proto, so they need no conversion.
+ *
+ * A server also sends a `Welcome` at the start of a connection, and a node sends its `NodeState` to the proxies. After
+ * the frames, this file has the rules on which both ends must agree: limits, timeouts, and the meaning of refusals.
  */
 import type { ErrorCode } from '../api/errors.js';
 import { METHODS } from '../api/methods.js';
 import type { CertificateWarning } from '../diagnostics/certificate-expiry.js';
 
-/** A node sends its state to the proxies at least this often, in ms. */
-export const STATE_INTERVAL_MS = 100;
-
 export type { ErrorCode };
 
-/** Copies of the enums that envelope.proto describes. The generated enums import a package, which core/ must not do. */
+// The enums in this file are copies from envelope.proto. The generated enums import a package, which core/ must not do.
+
 export const RequestKind = {
   write: 1,
+  /** A linearizable read. */
   read: 2,
   staleRead: 3,
   openSession: 4,
+  /** Keeps a session open. The keep-alive of a lease is a `leaderRead`. */
   keepAlive: 5,
   closeSession: 6,
+  /** Flow control: gives an open call more `credit`. It has nothing to do with the grant of a lease. */
   grant: 7,
   cancel: 8,
+  /** Only the leader can answer it, but it does not go through the log. */
   leaderRead: 9,
   watch: 10,
   login: 11,
@@ -29,17 +34,16 @@ export const RequestKind = {
 } as const;
 export type RequestKind = number;
 
-export const Outcome = { ok: 1, notDone: 2, refused: 3, unknown: 4 } as const;
-export type Outcome = number;
-
-export const NodeRole = {
-  follower: 1,
-  preCandidate: 2,
-  candidate: 3,
-  leader: 4,
-  learner: 5,
+export const Outcome = {
+  ok: 1,
+  /** The request was not carried out, and will not be. The caller can retry it. */
+  notDone: 2,
+  /** The request is invalid or not allowed. A retry does not help. */
+  refused: 3,
+  /** The request may have been carried out. A retry with the same session and sequence number is safe. */
+  unknown: 4,
 } as const;
-export type NodeRole = number;
+export type Outcome = number;
 
 /** The sender of a request (envelope.proto, Caller). A missing field is undefined, never an empty string. */
 export interface Caller {
@@ -95,15 +99,6 @@ export interface Request {
   takesEvidence?: boolean | undefined;
 }
 
-/** The bytes of a request that its client chooses. These bytes count for the limits on requests in flight. */
-export function countedRequestBytes({
-  payload,
-  caller,
-  position,
-}: Pick<Request, 'payload' | 'caller' | 'position'>): number {
-  return payload.length + (caller?.token?.length ?? 0) + (position?.length ?? 0);
-}
-
 /** One message of a call, or its result. envelope.proto describes each field. */
 export interface Reply {
   id: number;
@@ -140,6 +135,101 @@ export interface ReadEvidence {
   index: number;
   voters: number[];
 }
+
+// Creating requests and replies.
+
+export const NO_BYTES = new Uint8Array(0);
+
+// The next two functions list all fields in the order of envelope.proto. V8 then gives created and decoded frames the
+// same hidden class, which makes reading and copying them faster.
+
+/** A reply with the given outcome and default values. The caller sets the other fields. */
+export function emptyReply(id: number, outcome: Outcome): Reply {
+  return {
+    id,
+    outcome,
+    code: '',
+    message: '',
+    session: 0,
+    servedBy: 0,
+    linearizable: false,
+    more: false,
+    leader: 0,
+    number: 0,
+    position: NO_BYTES,
+    sameData: undefined,
+    pairsOmitted: undefined,
+    evidence: undefined,
+    payload: NO_BYTES,
+  };
+}
+
+/** A request with the given kind and default values. The caller sets the other fields. */
+export function emptyRequest(id: number, kind: RequestKind): Request {
+  return {
+    id,
+    kind,
+    method: 0,
+    session: 0,
+    sequence: 0,
+    lowestAwaited: 0,
+    timeoutMs: 0,
+    minRevision: 0,
+    payload: NO_BYTES,
+    credit: 0,
+    caller: undefined,
+    sameCaller: undefined,
+    position: undefined,
+    inProxySession: undefined,
+    takesEvidence: undefined,
+  };
+}
+
+/** The reply to a request that did not succeed. `outcome` is any `Outcome` but `ok`. */
+export function failure(id: number, outcome: number, code: ErrorCode, message: string): Reply {
+  const reply = emptyReply(id, outcome);
+  reply.code = code;
+  reply.message = message;
+  return reply;
+}
+
+/** The bytes of a decoded request are views, and keep its whole message in memory. The copy has its own bytes. */
+export function copyRequest(request: Request): Request {
+  const { payload, position } = request;
+  return {
+    ...request,
+    payload: new Uint8Array(payload),
+    position: position && new Uint8Array(position),
+  };
+}
+
+// What a server says about itself.
+
+/** The answer to the first frame of a connection, with the limits of the server (envelope.proto, Welcome). */
+export interface Welcome {
+  protocol: number;
+  clusterId: string;
+  name: string;
+  nodeId: number;
+  requestsMax: number;
+  bytesMax: number;
+  sessionTimeoutMs: number;
+  release: string;
+  requestBytesMax?: number | undefined;
+  hasLocalSessions?: boolean | undefined;
+}
+
+/** A node sends its state to the proxies at least this often, in ms. */
+export const STATE_INTERVAL_MS = 100;
+
+export const NodeRole = {
+  follower: 1,
+  preCandidate: 2,
+  candidate: 3,
+  leader: 4,
+  learner: 5,
+} as const;
+export type NodeRole = number;
 
 /** The status of a node (envelope.proto, NodeState). */
 export interface NodeState {
@@ -195,8 +285,9 @@ export interface NodeState {
    * The time of the oldest readable revision, since 1970. Absent if that revision has no time, or nothing is compacted.
    */
   historyStartMs?: number | undefined;
-  /** The number of keys, and the time of the newest write in the history, if any, since 1970. */
+  /** The number of keys. */
   keys?: number | undefined;
+  /** The time of the newest write in the history, in ms since 1970. Absent if there is none. */
   lastWriteMs?: number | undefined;
   /** How long an election may take. */
   electionTimeoutMs?: number | undefined;
@@ -220,19 +311,7 @@ export interface ConnectionProblems {
   problems: { node: number; text: string; isMisconfigured: boolean }[];
 }
 
-/** The answer to the first frame of a connection, with the limits of the server (envelope.proto, Welcome). */
-export interface Welcome {
-  protocol: number;
-  clusterId: string;
-  name: string;
-  nodeId: number;
-  requestsMax: number;
-  bytesMax: number;
-  sessionTimeoutMs: number;
-  release: string;
-  requestBytesMax?: number | undefined;
-  hasLocalSessions?: boolean | undefined;
-}
+// Limits on the requests in flight.
 
 /**
  * A session may have this many sequence numbers from its oldest unanswered write on. The nodes keep the answers to
@@ -240,15 +319,26 @@ export interface Welcome {
  */
 export const UNANSWERED_WRITES_MAX = 4096;
 
-export const NO_BYTES = new Uint8Array(0);
+/** The bytes of a request that its client chooses. These bytes count for the limits on requests in flight. */
+export function countedRequestBytes({
+  payload,
+  caller,
+  position,
+}: Pick<Request, 'payload' | 'caller' | 'position'>): number {
+  return payload.length + (caller?.token?.length ?? 0) + (position?.length ?? 0);
+}
 
+/** `grant` and `cancel` only control another call, and get no reply of their own. */
 export function awaitsReply(kind: RequestKind): boolean {
   return kind !== RequestKind.grant && kind !== RequestKind.cancel;
 }
 
+/** Whether the request counts for the limit `Welcome.requestsMax`. */
 export function countsTowardRequestsMax(kind: RequestKind): boolean {
   return awaitsReply(kind) && kind !== RequestKind.ping;
 }
+
+// Timeouts.
 
 /**
  * Whether a healthy node may keep this request waiting for minutes: for a revision, or for its password check. Such a
@@ -285,58 +375,7 @@ export function serverTimeoutMs(remainingMs: number): number {
   return Math.min(timeoutMs, SNAPSHOT_TIMEOUT_MS_MAX);
 }
 
-// The next two functions list all fields in the order of envelope.proto. V8 then gives created and decoded frames the
-// same hidden class, which makes reading and copying them faster.
-
-/** A reply with the given outcome and default values. The caller sets the other fields. */
-export function emptyReply(id: number, outcome: Outcome): Reply {
-  return {
-    id,
-    outcome,
-    code: '',
-    message: '',
-    session: 0,
-    servedBy: 0,
-    linearizable: false,
-    more: false,
-    leader: 0,
-    number: 0,
-    position: NO_BYTES,
-    sameData: undefined,
-    pairsOmitted: undefined,
-    evidence: undefined,
-    payload: NO_BYTES,
-  };
-}
-
-/** A request with the given kind and default values. The caller sets the other fields. */
-export function emptyRequest(id: number, kind: RequestKind): Request {
-  return {
-    id,
-    kind,
-    method: 0,
-    session: 0,
-    sequence: 0,
-    lowestAwaited: 0,
-    timeoutMs: 0,
-    minRevision: 0,
-    payload: NO_BYTES,
-    credit: 0,
-    caller: undefined,
-    sameCaller: undefined,
-    position: undefined,
-    inProxySession: undefined,
-    takesEvidence: undefined,
-  };
-}
-
-/** The reply to a request that did not succeed. `outcome` is any `Outcome` but `ok`. */
-export function failure(id: number, outcome: number, code: ErrorCode, message: string): Reply {
-  const reply = emptyReply(id, outcome);
-  reply.code = code;
-  reply.message = message;
-  return reply;
-}
+// Refusals.
 
 /** The request was refused because its caller is not logged in, or no longer. */
 export function needsLogin({ code }: Reply): boolean {
@@ -344,26 +383,22 @@ export function needsLogin({ code }: Reply): boolean {
 }
 
 /**
- * Whether an earlier attempt of this refused write may have been applied.
- * Only the session's owner gets the stored result of that attempt, and a client needs a login to prove ownership.
- * A proxy needs no login for its own session. Limits are checked before that result is looked up,
- * and the earlier attempt may have met a process with higher limits.
+ * Whether an earlier attempt of this refused write may have been applied. A retry normally gets the stored result of
+ * such an attempt, but some refusals come before that lookup:
+ * 1. The cluster applies a client's write, and the reply is lost.
+ * 2. The client's login expires.
+ * 3. The retry is refused. Only the session's owner gets the stored result, and a client proves ownership by its login.
+ * 4. "Refused" would tell the client that nothing was written. So the outcome must become `unknown`.
  */
 export function hidesEarlierAttempt(
   { kind, inProxySession }: Pick<Request, 'kind' | 'inProxySession'>,
   reply: Reply,
 ): boolean {
   if (kind !== RequestKind.write) return false;
-  if (reply.code === 'too-large' || reply.code === 'too-many-operations') return true;
-  return inProxySession !== true && needsLogin(reply);
-}
 
-/** The bytes of a decoded request are views, and keep its whole message in memory. The copy has its own bytes. */
-export function copyRequest(request: Request): Request {
-  const { payload, position } = request;
-  return {
-    ...request,
-    payload: new Uint8Array(payload),
-    position: position && new Uint8Array(position),
-  };
+  // Limits are also checked before the lookup, and the earlier attempt may have met a process with higher limits.
+  if (reply.code === 'too-large' || reply.code === 'too-many-operations') return true;
+
+  // A proxy needs no login for its own session.
+  return inProxySession !== true && needsLogin(reply);
 }

@@ -7,10 +7,9 @@
  */
 import { LoginTable, type Login } from './login-table.js';
 import * as refusal from '../refusal.js';
-import { binarySearch } from '../../collections/binary-search.js';
-import type { AuthChange, ByteString, KeyRange, LogIn, Permission, Refused } from '../types.js';
+import { avoidsGaps, findGaps } from './gaps.js';
+import type { AuthChange, KeyRange, LogIn, Permission, Refused } from '../types.js';
 import { BCRYPT_COST, parseCost, LOCKED, NO_PASSWORD } from './verifier.js';
-import { exclusiveEnd } from '../data/key-range.js';
 
 /** The name of the user and of the role that may do everything. */
 export const ROOT = 'root';
@@ -60,9 +59,9 @@ const EMPTY_TABLES: AuthTables = {
 
 interface UserRights {
   readonly isRoot: boolean;
-  /** The gaps between the user's permissions: the keys that the user may not read, and may not write. */
-  readonly read: readonly KeyRange[];
-  readonly write: readonly KeyRange[];
+  /** The keys that the user may not read, and may not write: the gaps between the user's permissions (`gaps.ts`). */
+  readonly unreadable: readonly KeyRange[];
+  readonly unwritable: readonly KeyRange[];
 }
 
 /** A change returns a new `Auth`, so that an open snapshot can read the old tables. Only logins change in place. */
@@ -88,10 +87,11 @@ export class Auth {
 
   /** The highest bcrypt cost of all passwords, and at least the cost of a new password. */
   get highestCost(): number {
-    return (this.#highestCost ??= [...this.tables.users.values()].reduce(
+    this.#highestCost ??= [...this.tables.users.values()].reduce(
       (highest, { verifier }) => Math.max(highest, parseCost(verifier) ?? 0),
       BCRYPT_COST,
-    ));
+    );
+    return this.#highestCost;
   }
 
   get enabled(): boolean {
@@ -118,19 +118,20 @@ export class Auth {
   }
 
   mayRead(user: string, range: KeyRange): boolean {
-    const { isRoot, read } = this.#getRights(user);
-    return isRoot || avoidsGaps(read, range);
+    const { isRoot, unreadable } = this.#getRights(user);
+    return isRoot || avoidsGaps(unreadable, range);
   }
 
   mayWrite(user: string, range: KeyRange): boolean {
-    const { isRoot, write } = this.#getRights(user);
-    return isRoot || avoidsGaps(write, range);
+    const { isRoot, unwritable } = this.#getRights(user);
+    return isRoot || avoidsGaps(unwritable, range);
   }
 
   /** Returns the parts of the keyspace that the user may not read, or may not write, in order. */
   forbiddenRanges(user: string, access: 'read' | 'write'): readonly KeyRange[] {
-    const rights = this.#getRights(user);
-    return rights.isRoot ? [] : rights[access];
+    const { isRoot, unreadable, unwritable } = this.#getRights(user);
+    if (isRoot) return [];
+    return access === 'read' ? unreadable : unwritable;
   }
 
   /**
@@ -143,6 +144,7 @@ export class Auth {
     const all = !enabled || (user !== undefined && this.isRoot(user));
     const caller = user === undefined ? undefined : users.get(user);
     const isVisible = (name: string): boolean => all || caller?.roles.includes(name) === true;
+
     return {
       enabled,
       revision,
@@ -163,22 +165,31 @@ export class Auth {
     };
   }
 
+  /** Returns the state after the change, which is this object if the change has no effect. */
   withChange(change: AuthChange): Auth | Refused {
-    const tables = this.#changeTables(change);
+    const tables = changeTables(this.tables, change);
     // Only a refusal has a `kind`.
     if ('kind' in tables) return tables;
     if (tables === this.tables) return this;
+
     const revision = tables.revision + (change.change === 'enable' ? 0 : 1);
     return new Auth({ ...tables, revision }, this.#loginsAfter(change));
   }
 
-  /** Begins the login of the log entry `index`. Returns why it is refused, or null. */
+  /**
+   * Begins the login of the log entry `index`. Returns why it is refused, or null.
+   *
+   * The leader has verified the password, but that is not enough:
+   * 1. The leader begins to verify a password, at the revision `checkedAt` of the tables.
+   * 2. A change of this password is applied. It ends all logins of the user.
+   * 3. The login is applied. Without the check of the revisions, the old password would now have a valid token.
+   */
   logIn({ user, digest, checkedAt }: LogIn, index: number): Refused | null {
     if (!this.enabled) return refusal.authDisabled();
     const existing = this.tables.users.get(user);
-    // The leader verified the password at the revision `checkedAt`. The password may have changed since then.
     if (existing === undefined || existing.passwordRevision > checkedAt)
       return refusal.loginFailed();
+
     this.logins.add({ index, digest, user });
     return null;
   }
@@ -189,144 +200,171 @@ export class Auth {
     return endsLogins ? this.logins.withoutUser(user) : this.logins;
   }
 
-  /** Returns the present tables if there is nothing to change. */
-  #changeTables(change: AuthChange): AuthTables | Refused {
-    const { tables } = this;
-    const { enabled, users } = tables;
-    const { user, role, verifier } = change;
-    const passwordRevision = tables.revision + 1;
-    const existing = users.get(user);
-    switch (change.change) {
-      case 'enable':
-        if (!users.has(ROOT)) return refusal.noRootUser();
-        if (!hasRootRole(users.get(ROOT))) return refusal.noRootRole();
-        return enabled ? tables : { ...tables, enabled: true };
-      case 'disable':
-        return enabled ? { ...tables, enabled: false } : tables;
-      case 'add-user':
-        if (user === '') return refusal.emptyName('user');
-        if (existing !== undefined) return refusal.userExists(user);
-        return this.#withUser(user, { verifier, passwordRevision, roles: [] });
-      case 'add-role':
-      case 'remove-role':
-      case 'grant-permission':
-      case 'revoke-permission':
-        return this.#changeRole(change);
-      default: // The other changes need an existing user.
-    }
-    if (existing === undefined) return refusal.userNotFound(user);
-    const { roles } = existing;
-    switch (change.change) {
-      case 'remove-user':
-        if (enabled && user === ROOT) return refusal.rootCannotBeRemoved();
-        return { ...tables, users: without(users, user) };
-      case 'set-password':
-        // As in etcd, a user who was added without a password never gets one.
-        if (existing.verifier === NO_PASSWORD)
-          return this.#withUser(user, { ...existing, passwordRevision });
-        return this.#withUser(user, { verifier: verifier || LOCKED, passwordRevision, roles });
-      case 'grant-role':
-        if (role !== ROOT && !tables.roles.has(role)) return refusal.roleNotFound(role);
-        if (roles.includes(role)) return tables;
-        return this.#withUser(user, { ...existing, roles: [...roles, role].sort() });
-      case 'revoke-role':
-        if (enabled && user === ROOT && role === ROOT) return refusal.rootCannotBeRemoved();
-        if (!roles.includes(role)) return refusal.roleNotGranted(user, role);
-        return this.#withUser(user, { ...existing, roles: roles.filter((each) => each !== role) });
-    }
-  }
-
-  #changeRole({ change, role, permission }: AuthChange): AuthTables | Refused {
-    const { enabled, roles, users } = this.tables;
-    const existing = roles.get(role);
-    if (change === 'add-role') {
-      if (role === '') return refusal.emptyName('role');
-      return existing === undefined ? this.#withRole(role, []) : refusal.roleExists(role);
-    }
-    if (change === 'remove-role' && enabled && role === ROOT) return refusal.rootCannotBeRemoved();
-    if (change === 'grant-permission' && !isNonEmptyRange(permission))
-      return refusal.badPermission();
-    if (existing === undefined) return refusal.roleNotFound(role);
-    if (change === 'remove-role') {
-      const updatedUsers = [...users].map(([name, user]): [string, User] => {
-        return [name, { ...user, roles: user.roles.filter((each) => each !== role) }];
-      });
-      return { ...this.tables, users: new Map(updatedUsers), roles: without(roles, role) };
-    }
-    if (permission === null) return refusal.badPermission();
-    const sameRange = existing.find((each) => isSameRange(each, permission));
-    if (change === 'grant-permission') {
-      const replaced = existing.map((each) => (each === sameRange ? permission : each));
-      return this.#withRole(role, sameRange ? replaced : [...existing, permission].sort(byKey));
-    }
-    if (sameRange === undefined) return refusal.permissionNotGranted(role, permission.key);
-    const others = existing.filter((each) => each !== sameRange);
-    return this.#withRole(role, others);
-  }
-
-  #withUser(name: string, user: User): AuthTables {
-    return { ...this.tables, users: new Map(this.tables.users).set(name, user) };
-  }
-
-  #withRole(name: string, permissions: readonly Permission[]): AuthTables {
-    return { ...this.tables, roles: new Map(this.tables.roles).set(name, permissions) };
-  }
-
   #getRights(name: string): UserRights {
     const cached = this.#rightsCache.get(name);
     if (cached !== undefined) return cached;
+
     const { users, roles } = this.tables;
     const user = users.get(name);
     const permissions = (user?.roles ?? []).flatMap((role) => roles.get(role) ?? []).sort(byKey);
     const rights = {
       isRoot: hasRootRole(user),
-      read: findGaps(permissions.filter(({ access }) => access !== 'write')),
-      write: findGaps(permissions.filter(({ access }) => access !== 'read')),
+      unreadable: findGaps(permissions.filter(({ access }) => access !== 'write')),
+      unwritable: findGaps(permissions.filter(({ access }) => access !== 'read')),
     };
     this.#rightsCache.set(name, rights);
     return rights;
   }
 }
 
+/** Returns new tables, or the same object if there is nothing to change. The caller increases the revision. */
+function changeTables(tables: AuthTables, change: AuthChange): AuthTables | Refused {
+  switch (change.change) {
+    case 'enable':
+      return enable(tables);
+    case 'disable':
+      return tables.enabled ? { ...tables, enabled: false } : tables;
+    case 'add-user':
+      return addUser(tables, change);
+    case 'remove-user':
+      return removeUser(tables, change);
+    case 'set-password':
+      return setPassword(tables, change);
+    case 'grant-role':
+      return grantRole(tables, change);
+    case 'revoke-role':
+      return revokeRole(tables, change);
+    case 'add-role':
+      return addRole(tables, change);
+    case 'remove-role':
+      return removeRole(tables, change);
+    case 'grant-permission':
+      return grantPermission(tables, change);
+    case 'revoke-permission':
+      return revokePermission(tables, change);
+  }
+}
+
+function enable(tables: AuthTables): AuthTables | Refused {
+  const root = tables.users.get(ROOT);
+  if (root === undefined) return refusal.noRootUser();
+  if (!hasRootRole(root)) return refusal.noRootRole();
+
+  return tables.enabled ? tables : { ...tables, enabled: true };
+}
+
+function addUser(tables: AuthTables, { user, verifier }: AuthChange): AuthTables | Refused {
+  if (user === '') return refusal.emptyName('user');
+  if (tables.users.has(user)) return refusal.userExists(user);
+
+  return withUser(tables, user, { verifier, passwordRevision: tables.revision + 1, roles: [] });
+}
+
+function removeUser(tables: AuthTables, { user }: AuthChange): AuthTables | Refused {
+  if (!tables.users.has(user)) return refusal.userNotFound(user);
+  if (tables.enabled && user === ROOT) return refusal.rootCannotBeRemoved();
+
+  return { ...tables, users: without(tables.users, user) };
+}
+
+function setPassword(tables: AuthTables, { user, verifier }: AuthChange): AuthTables | Refused {
+  const existing = tables.users.get(user);
+  if (existing === undefined) return refusal.userNotFound(user);
+
+  return withUser(tables, user, {
+    // As in etcd, a user who was added without a password never gets one.
+    verifier: existing.verifier === NO_PASSWORD ? NO_PASSWORD : verifier || LOCKED,
+    passwordRevision: tables.revision + 1,
+    roles: existing.roles,
+  });
+}
+
+function grantRole(tables: AuthTables, { user, role }: AuthChange): AuthTables | Refused {
+  const existing = tables.users.get(user);
+  if (existing === undefined) return refusal.userNotFound(user);
+  if (role !== ROOT && !tables.roles.has(role)) return refusal.roleNotFound(role);
+  if (existing.roles.includes(role)) return tables;
+
+  return withUser(tables, user, { ...existing, roles: [...existing.roles, role].sort() });
+}
+
+function revokeRole(tables: AuthTables, { user, role }: AuthChange): AuthTables | Refused {
+  const existing = tables.users.get(user);
+  if (existing === undefined) return refusal.userNotFound(user);
+  if (tables.enabled && user === ROOT && role === ROOT) return refusal.rootCannotBeRemoved();
+  if (!existing.roles.includes(role)) return refusal.roleNotGranted(user, role);
+
+  return withUser(tables, user, withoutRole(existing, role));
+}
+
+function addRole(tables: AuthTables, { role }: AuthChange): AuthTables | Refused {
+  if (role === '') return refusal.emptyName('role');
+  if (tables.roles.has(role)) return refusal.roleExists(role);
+
+  return withPermissions(tables, role, []);
+}
+
+function removeRole(tables: AuthTables, { role }: AuthChange): AuthTables | Refused {
+  if (tables.enabled && role === ROOT) return refusal.rootCannotBeRemoved();
+  if (!tables.roles.has(role)) return refusal.roleNotFound(role);
+
+  const users = new Map<string, User>();
+  for (const [name, user] of tables.users) users.set(name, withoutRole(user, role));
+  return { ...tables, users, roles: without(tables.roles, role) };
+}
+
+/** The permission replaces an earlier one for exactly the same range. */
+function grantPermission(
+  tables: AuthTables,
+  { role, permission }: AuthChange,
+): AuthTables | Refused {
+  if (permission === null || !isNonEmptyRange(permission)) return refusal.badPermission();
+  const granted = tables.roles.get(role);
+  if (granted === undefined) return refusal.roleNotFound(role);
+
+  const sameRange = granted.find((each) => isSameRange(each, permission));
+  const permissions =
+    sameRange === undefined
+      ? [...granted, permission].sort(byKey)
+      : granted.map((each) => (each === sameRange ? permission : each));
+  return withPermissions(tables, role, permissions);
+}
+
+function revokePermission(
+  tables: AuthTables,
+  { role, permission }: AuthChange,
+): AuthTables | Refused {
+  const granted = tables.roles.get(role);
+  if (granted === undefined) return refusal.roleNotFound(role);
+  if (permission === null) return refusal.badPermission();
+  const sameRange = granted.find((each) => isSameRange(each, permission));
+  if (sameRange === undefined) return refusal.permissionNotGranted(role, permission.key);
+
+  const others = granted.filter((each) => each !== sameRange);
+  return withPermissions(tables, role, others);
+}
+
+function withUser(tables: AuthTables, name: string, user: User): AuthTables {
+  return { ...tables, users: new Map(tables.users).set(name, user) };
+}
+
+function withPermissions(
+  tables: AuthTables,
+  role: string,
+  permissions: readonly Permission[],
+): AuthTables {
+  return { ...tables, roles: new Map(tables.roles).set(role, permissions) };
+}
+
+function withoutRole(user: User, role: string): User {
+  return { ...user, roles: user.roles.filter((each) => each !== role) };
+}
+
 function hasRootRole(user: User | undefined): boolean {
   return user?.roles.includes(ROOT) === true;
 }
 
-/** Returns the gaps: the ranges of keys that no permission covers. The permissions must be sorted by key. */
-function findGaps(permissions: readonly Permission[]): KeyRange[] {
-  const gaps: KeyRange[] = [];
-  let coveredUpTo: ByteString = '\0'; // The smallest key.
-  for (const permission of permissions) {
-    if (permission.key > coveredUpTo) gaps.push({ key: coveredUpTo, end: permission.key });
-    const upTo = exclusiveEnd(permission);
-    if (upTo === null) return gaps;
-    if (upTo > coveredUpTo) coveredUpTo = upTo;
-  }
-  return [...gaps, { key: coveredUpTo, end: '\0' }]; // As an end, '\0' means unbounded.
-}
-
-/** Returns the gap that contains the key, or else the next gap. */
-export function findNextGap(gaps: readonly KeyRange[], key: ByteString): KeyRange | undefined {
-  const endsLater = (at: number): boolean => {
-    const end = exclusiveEnd(gaps[at] as KeyRange);
-    return end === null || end > key;
-  };
-  return gaps[binarySearch(0, gaps.length, endsLater)];
-}
-
-/**
- * Returns whether no key of the range is in a gap. As in etcd, an empty range counts as its first key. The empty key is
- * always forbidden.
- */
-function avoidsGaps(gaps: readonly KeyRange[], range: KeyRange): boolean {
-  if (range.key === '') return false;
-  const [gap, end] = [findNextGap(gaps, range.key), exclusiveEnd(range)];
-  return gap === undefined || (gap.key > range.key && end !== null && gap.key >= end);
-}
-
-function isNonEmptyRange(range: KeyRange | null): boolean {
-  if (range === null) return false;
-  const { key, end } = range;
+function isNonEmptyRange({ key, end }: KeyRange): boolean {
   return key !== '' && (end === null || end === '\0' || key < end);
 }
 

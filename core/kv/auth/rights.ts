@@ -3,7 +3,7 @@
  * rights that the operation needs. A `Rights` is only created for a user who is logged in and does not have the role
  * root.
  */
-import { findNextGap } from './auth.js';
+import { findNextGap } from './gaps.js';
 import * as refusal from '../refusal.js';
 import type { State } from '../state.js';
 import type { KeyRange, LeaseId, Refused } from '../types.js';

@@ -3,6 +3,23 @@
  * Raft log. `Keyspace` uses the list to serve watches, to compute the size of the history, and to find the versions
  * that a compaction frees. An entry only refers to an item: a key with all its versions (`item.ts`). The sub-revision,
  * `sub`, orders the operations of one transaction.
+ *
+ * An entry is added at the right, and three positions follow it (`keyspace.ts` says when they move):
+ *
+ *              #oldestIndex   #trimIndex    end of the compacted revision
+ *                   v             v               v
+ *     |   removed   |   trimmed   |  not trimmed  |   history   |
+ *                   |<---------- held ----------->|
+ *                   ^                             ^             ^
+ *            #sumBeforeOldest              #sumAtCompacted  #sumAtEnd
+ *
+ * - history: the entry is newer than the compacted revision, and counts in `bytes`.
+ * - held: the entry is compacted, but still in memory.
+ * - trimmed: the entry is held, and `trimNext` has freed the value that it replaced, if it could.
+ * - removed: the entry has left the memory.
+ *
+ * The size of an entry is the number of bytes that its removal frees. A "sum" adds the sizes of all entries up to a
+ * position, including the removed ones. So the size of any part of the list is the difference of two sums.
  */
 import { Column } from './column.js';
 import { isTombstone, type Item, type Items } from './item.js';
@@ -31,27 +48,25 @@ export type IsNeeded = (writtenAt: number, replacedAt: number) => boolean;
 
 export class ChangeLog {
   readonly #items: Items;
-  /** The item that changed, or `IN_TREES`. The four columns are parallel arrays, with one element for each entry. */
-  readonly #changed = new Column();
   /** The trees of large deletions, by the index of their entry. */
   readonly #trees = new Map<number, KeyIndex>();
+
+  // These four columns are parallel arrays, with one element for each entry.
+  /** The item that changed, or `IN_TREES`. */
+  readonly #changed = new Column();
   readonly #revisions = new Column();
   readonly #subs = new Column();
-  /**
-   * The prefix sums of the sizes of the entries. The size of an entry is the number of bytes that its removal frees.
-   */
+  /** The sum up to and including each entry. */
   readonly #byteSums = new Column();
-  /**
-   * The bytes that `trimNext` has freed before each entry. The last position of this column is the next entry to trim.
-   */
+
+  /** The bytes that `trimNext` has freed before each entry. This column ends at `#trimIndex`. */
   readonly #trimmedSums = new Column();
   #oldestIndex = 0;
-  #totalBytes = 0;
+  #sumBeforeOldest = 0;
+  #sumAtCompacted = 0;
+  #sumAtEnd = 0;
+
   #deletedBytes = 0;
-  /** The prefix sum at the compacted revision. Compacted entries stay in memory until `removeOldest`. */
-  #compactedBytes = 0;
-  /** The prefix sum before `#oldestIndex`. */
-  #removedBytes = 0;
   /** The last large result of `#sort`. A watch reads a large sub-revision in many calls, which share one sort. */
   #sortCache: { revision: number; sub: number; items: KeyIndex } | null = null;
 
@@ -62,16 +77,17 @@ export class ChangeLog {
 
   /** Adds a put. `previousBytes` is the number of bytes of the previous pair, or 0 if the key did not exist. */
   addPut(item: Handle, revision: number, sub: number, previousBytes: number): void {
-    this.#add(item, revision, sub, previousBytes === 0 ? 0 : BYTES_OF_VERSION + previousBytes, 1);
+    const replacedBytes = previousBytes === 0 ? 0 : BYTES_OF_VERSION + previousBytes;
+    this.#add(item, revision, sub, replacedBytes, /* keys */ 1);
   }
 
   /** Adds the deletion of one or many keys. `bytes` is the size of their keys and values. */
   addDeletion(deleted: ChangedKeys, revision: number, sub: number, bytes: number): void {
     const keys = deleted instanceof KeyIndex ? deleted.size : 1;
-    const bytesBefore = this.#totalBytes;
+    const sumBefore = this.#sumAtEnd;
     // Each key leaves two versions: its last pair, and the tombstone that marks the deletion.
     this.#add(deleted, revision, sub, bytes + 2 * BYTES_OF_VERSION * keys, keys);
-    this.#deletedBytes += this.#totalBytes - bytesBefore;
+    this.#deletedBytes += this.#sumAtEnd - sumBefore;
   }
 
   /** The size of all deletions that were ever added. */
@@ -80,52 +96,59 @@ export class ChangeLog {
   }
 
   #add(changed: ChangedKeys, revision: number, sub: number, bytes: number, keys: number): void {
-    this.#totalBytes += BYTES_OF_ENTRY * keys + bytes;
+    this.#sumAtEnd += BYTES_OF_ENTRY * keys + bytes;
     if (changed instanceof KeyIndex) this.#trees.set(this.#changed.length, changed);
     this.#changed.push(changed instanceof KeyIndex ? IN_TREES : changed);
     this.#revisions.push(revision);
     this.#subs.push(sub);
-    this.#byteSums.push(this.#totalBytes);
+    this.#byteSums.push(this.#sumAtEnd);
   }
 
   /** Approximately how many bytes a compaction of all changes would free. */
   get bytes(): number {
-    return this.#totalBytes - this.#compactedBytes;
+    return this.#sumAtEnd - this.#sumAtCompacted;
   }
 
+  /** The entries up to `revision` become held. This frees no memory. */
   compact(revision: number): void {
-    this.#compactedBytes = this.#bytesUpTo(revision);
+    this.#sumAtCompacted = this.#sumUpToRevision(revision);
   }
 
   /** Returns how many bytes a compaction frees for the revisions from `first` to `last`. */
   bytesBetween(first: number, last: number): number {
-    return first > last ? 0 : this.#bytesUpTo(last) - this.#bytesUpTo(first - 1);
+    return first > last ? 0 : this.#sumUpToRevision(last) - this.#sumUpToRevision(first - 1);
   }
 
   /** Returns the lowest revision whose compaction leaves at most `bytes` of history, or 0 if none is needed. */
   revisionLeaving(bytes: number): number {
-    const bytesToFree = this.#totalBytes - bytes;
-    return bytesToFree <= this.#compactedBytes ? 0 : this.#revisionFreeing(bytesToFree);
+    const targetSum = this.#sumAtEnd - bytes;
+    return targetSum <= this.#sumAtCompacted ? 0 : this.#revisionAtSum(targetSum);
   }
 
-  /** Returns the revision up to which changes must be freed so that the rest up to `last` fits, or 0 if all fit. */
+  /**
+   * Returns the revision up to which entries must be removed, so that the remaining entries up to the revision `last`
+   * have at most `bytes`. Returns 0 if they already fit.
+   */
   lastRevisionToFree(bytes: number, last: number): number {
-    const bytesToFree = this.#bytesUpTo(last) - bytes;
-    return bytesToFree <= this.#removedBytes ? 0 : this.#revisionFreeing(bytesToFree);
+    const targetSum = this.#sumUpToRevision(last) - bytes;
+    return targetSum <= this.#sumBeforeOldest ? 0 : this.#revisionAtSum(targetSum);
   }
 
-  /** Returns the revision at which the prefix sum reaches `bytes`, or 0 if the log is empty. */
-  #revisionFreeing(bytes: number): number {
-    const isEnough = (index: number): boolean => this.#byteSums.get(index) >= bytes;
+  /** Returns the revision of the first entry that reaches this sum, or 0 if the log is empty. */
+  #revisionAtSum(sum: number): number {
     const { length } = this.#byteSums;
-    return this.#oldestIndex < length
-      ? this.#revisions.get(binarySearch(this.#oldestIndex, length - 1, isEnough))
-      : 0;
+    if (this.#oldestIndex >= length) return 0;
+
+    const reachesSum = (index: number): boolean => this.#byteSums.get(index) >= sum;
+    return this.#revisions.get(binarySearch(this.#oldestIndex, length - 1, reachesSum));
   }
 
-  #bytesUpTo(revision: number): number {
-    const index = this.#findAfter(revision);
-    return index > this.#oldestIndex ? this.#byteSums.get(index - 1) : this.#removedBytes;
+  #sumUpToRevision(revision: number): number {
+    return this.#sumBefore(this.#findAfter(revision));
+  }
+
+  #sumBefore(index: number): number {
+    return index > this.#oldestIndex ? this.#byteSums.get(index - 1) : this.#sumBeforeOldest;
   }
 
   oldestUpTo(revision: number): ChangedKeys | undefined {
@@ -140,20 +163,28 @@ export class ChangeLog {
   removeOldest(): void {
     if (this.#sortCache?.revision === this.oldestRevision) this.#sortCache = null;
     this.#trees.delete(this.#oldestIndex);
-    this.#removedBytes = this.#byteSums.get(this.#oldestIndex++);
+
+    this.#sumBeforeOldest = this.#byteSums.get(this.#oldestIndex);
+    this.#oldestIndex += 1;
     for (const column of [this.#changed, this.#revisions, this.#subs, this.#byteSums])
       column.dropBefore(this.#oldestIndex);
-    if (this.#trimIndex < this.#oldestIndex) this.#addTrimmed(0);
+
+    // If the entry was never trimmed, the trimming skips it.
+    if (this.#trimIndex < this.#oldestIndex) this.#advanceTrimIndex(0);
     this.#trimmedSums.dropBefore(this.#oldestIndex);
   }
 
-  /** Returns the bytes that the compacted changes from `revision` on still take. */
+  /**
+   * Returns the bytes that the held entries from `revision` on still take. For example, the revisions 5 to 8 are held,
+   * with 500 bytes each, and trimming has freed 300 bytes of both 5 and 6. From 6 on, 3 * 500 - 300 bytes remain.
+   */
   heldBytesFrom(revision: number): number {
     const index = revision <= this.oldestRevision ? this.#oldestIndex : this.#findFrom(revision, 0);
-    const before = index > this.#oldestIndex ? this.#byteSums.get(index - 1) : this.#removedBytes;
-    const sums = this.#trimmedSums;
-    const trimmed = sums.get(this.#trimIndex) - sums.get(Math.min(index, this.#trimIndex));
-    return Math.max(0, this.#compactedBytes - before - trimmed);
+    const addedBytes = this.#sumAtCompacted - this.#sumBefore(index);
+
+    const trimmedBefore = this.#trimmedSums.get(Math.min(index, this.#trimIndex));
+    const trimmedBytes = this.#trimmedSums.get(this.#trimIndex) - trimmedBefore;
+    return Math.max(0, addedBytes - trimmedBytes);
   }
 
   /**
@@ -163,21 +194,23 @@ export class ChangeLog {
   trimNext(lastRevision: number, isNeeded: IsNeeded): boolean {
     const revision = this.#revisionAt(this.#trimIndex);
     if (revision > lastRevision) return false;
+
     const changed = this.#changedAt(this.#trimIndex);
-    const item = changed instanceof KeyIndex ? null : this.#items.get(changed);
-    const replaced = item?.asOf(revision - 1);
-    const bytes = replaced && !isNeeded(replaced.modRevision, revision) ? replaced.valueLength : 0;
-    if (bytes > 0) item?.dropValueAt(item.findVersion(revision - 1));
-    this.#addTrimmed(bytes);
+    const freedBytes =
+      changed instanceof KeyIndex
+        ? 0
+        : dropReplacedValue(this.#items.get(changed), revision, isNeeded);
+    this.#advanceTrimIndex(freedBytes);
     return true;
   }
 
+  /** The index of the next entry to trim. */
   get #trimIndex(): number {
     return this.#trimmedSums.length - 1;
   }
 
-  #addTrimmed(bytes: number): void {
-    this.#trimmedSums.push(this.#trimmedSums.get(this.#trimIndex) + bytes);
+  #advanceTrimIndex(freedBytes: number): void {
+    this.#trimmedSums.push(this.#trimmedSums.get(this.#trimIndex) + freedBytes);
   }
 
   countAfter(revision: number): number {
@@ -190,17 +223,14 @@ export class ChangeLog {
     let growth = 0;
     for (let index = this.#findAfter(revision); index < this.#revisions.length; index++) {
       const changed = this.#changedAt(index);
-      if (changed instanceof KeyIndex) growth -= changed.count(from, to);
-      else if (
-        items.compare(changed, from) >= 0 &&
-        (to === null || items.compare(changed, to) < 0)
-      ) {
-        const [item, changeRevision] = [items.get(changed), this.#revisions.get(index)];
-        // This adds 1 for a creation, -1 for a deletion, and 0 for an update.
-        growth +=
-          Number(item.asOf(changeRevision) !== undefined) -
-          Number(item.asOf(changeRevision - 1) !== undefined);
+      if (changed instanceof KeyIndex) {
+        growth -= changed.count(from, to);
+        continue;
       }
+
+      const isInRange =
+        items.compare(changed, from) >= 0 && (to === null || items.compare(changed, to) < 0);
+      if (isInRange) growth += growthAt(items.get(changed), this.#revisions.get(index));
     }
     return growth;
   }
@@ -212,31 +242,39 @@ export class ChangeLog {
   read(position: HistoryPosition, newest: number, work: WorkCounter, units: number): ChangesRead {
     const changes: HistoryChange[] = [];
     const workEnd = work.total + units;
-    for (let index = this.#findFrom(position.revision, position.sub); ;) {
-      const revision = this.#revisionAt(index);
-      if (revision > newest) break;
+    let isFull = false;
+
+    // Each round reads one sub-revision.
+    let index = this.#findFrom(position.revision, position.sub);
+    while (this.#revisionAt(index) <= newest) {
+      const revision = this.#revisions.get(index);
       const sub = this.#subs.get(index);
+
+      // Between two revisions, stop here. The exit below would name a key, as if this revision were partly read.
       const startsRevision = revision !== changes.at(-1)?.pair.modRevision;
-      if (startsRevision && work.total >= workEnd && changes.length > 0)
-        return { changes, next: startOf(revision) };
-      // The entries [index, end) form one sub-revision. Most have a single entry, which needs no search.
-      const isSingleEntry =
-        this.#revisionAt(index + 1) !== revision || this.#subs.get(index + 1) !== sub;
-      const end = isSingleEntry ? index + 1 : this.#findFrom(revision, sub + 1);
-      const from = revision === position.revision && sub === position.sub ? position.key : '';
-      for (const item of this.#listItems(index, end, from)) {
-        if (work.total >= workEnd && changes.length > 0) {
-          return { changes, next: { revision, sub, key: item.key } };
-        }
+      if (isFull && startsRevision) return { changes, next: startOf(revision) };
+
+      const end = this.#endOfSubRevision(index, revision, sub);
+      const isResumed = revision === position.revision && sub === position.sub;
+      const firstKey = isResumed ? position.key : '';
+      for (const item of this.#listItems(index, end, firstKey)) {
+        if (isFull) return { changes, next: { revision, sub, key: item.key } };
         const change = readChange(item, revision, sub);
-        const { pair, previous } = change;
-        work.total +=
-          1 + unitsOf(dataBytesOf(pair) + (previous === null ? 0 : dataBytesOf(previous)));
         changes.push(change);
+        work.total += unitsOfChange(change);
+        isFull = work.total >= workEnd;
       }
       index = end;
     }
+
     return { changes, next: startOf(Math.max(position.revision, newest + 1)) };
+  }
+
+  /** Returns the index after the sub-revision that begins at `index`. Most have one entry, which needs no search. */
+  #endOfSubRevision(index: number, revision: number, sub: number): number {
+    const next = index + 1;
+    const isSingleEntry = this.#revisionAt(next) !== revision || this.#subs.get(next) !== sub;
+    return isSingleEntry ? next : this.#findFrom(revision, sub + 1);
   }
 
   /** Returns the keys of the entries [index, end), which are one sub-revision, in order from `key` on. */
@@ -246,6 +284,7 @@ export class ChangeLog {
       if (this.#items.compare(changed, key) >= 0) yield this.#items.get(changed);
       return;
     }
+
     const walk = changed.walk(key, null);
     while (walk.id !== undefined) {
       yield this.#items.get(walk.id);
@@ -258,9 +297,11 @@ export class ChangeLog {
    * its own.
    */
   #sort(first: number, end: number): KeyIndex {
-    const [revision, sub] = [this.#revisions.get(first), this.#subs.get(first)];
+    const revision = this.#revisions.get(first);
+    const sub = this.#subs.get(first);
     if (this.#sortCache?.revision === revision && this.#sortCache.sub === sub)
       return this.#sortCache.items;
+
     const items = new KeyIndex(this.#items);
     for (let index = first; index < end; index++) {
       const id = this.#changed.get(index);
@@ -271,7 +312,8 @@ export class ChangeLog {
   }
 
   #changedAt(index: number): ChangedKeys {
-    return this.#changed.get(index) || (this.#trees.get(index) as KeyIndex); // `IN_TREES` is falsy.
+    const changed = this.#changed.get(index);
+    return changed === IN_TREES ? (this.#trees.get(index) as KeyIndex) : changed;
   }
 
   /** Returns Infinity for an index after the last change. */
@@ -295,8 +337,8 @@ export class ChangeLog {
   checkInvariants(ids: ReadonlySet<Handle>, compacted: number, revision: number): void {
     const { length } = this.#revisions;
     const inTrees: number[] = [];
-    let totalBytes = this.#removedBytes;
-    let compactedBytes = this.#removedBytes;
+    let totalBytes = this.#sumBeforeOldest;
+    let compactedBytes = this.#sumBeforeOldest;
     for (let index = this.#oldestIndex; index < length; index++) {
       const changed = this.#changed.get(index);
       if (changed === IN_TREES) inTrees.push(index);
@@ -305,11 +347,12 @@ export class ChangeLog {
       totalBytes = this.#byteSums.get(index);
       if (this.#revisionAt(index) <= compacted) compactedBytes = totalBytes;
     }
+
     checkSameMembers('each large deletion has its tree', this.#trees.keys(), inTrees);
-    checkEqual('the total bytes end at the last change', this.#totalBytes, totalBytes);
+    checkEqual('the total bytes end at the last change', this.#sumAtEnd, totalBytes);
     checkEqual(
       'the compacted bytes end at the compacted revision',
-      this.#compactedBytes,
+      this.#sumAtCompacted,
       compactedBytes,
     );
     check(
@@ -328,6 +371,28 @@ export class ChangeLog {
       bytes,
     );
   }
+}
+
+/** Frees the value that the change at `revision` replaced, unless a reader needs it. Returns the freed bytes. */
+function dropReplacedValue(item: Item, revision: number, isNeeded: IsNeeded): number {
+  const replaced = item.asOf(revision - 1);
+  if (replaced === undefined || isNeeded(replaced.modRevision, revision)) return 0;
+
+  const bytes = replaced.valueLength;
+  if (bytes > 0) item.dropValueAt(item.findVersion(revision - 1));
+  return bytes;
+}
+
+/** Returns 1 if the change at `revision` created the key, -1 if it deleted the key, and 0 for an update. */
+function growthAt(item: Item, revision: number): number {
+  const existsAfter = item.asOf(revision) !== undefined;
+  const existedBefore = item.asOf(revision - 1) !== undefined;
+  return Number(existsAfter) - Number(existedBefore);
+}
+
+function unitsOfChange({ pair, previous }: HistoryChange): number {
+  const previousBytes = previous === null ? 0 : dataBytesOf(previous);
+  return 1 + unitsOf(dataBytesOf(pair) + previousBytes);
 }
 
 function readChange(item: Item, revision: number, sub: number): HistoryChange {

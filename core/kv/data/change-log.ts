@@ -151,8 +151,9 @@ export class ChangeLog {
     return index > this.#oldestIndex ? this.#byteSums.get(index - 1) : this.#sumBeforeOldest;
   }
 
-  oldestUpTo(revision: number): ChangedKeys | undefined {
-    return this.oldestRevision <= revision ? this.#changedAt(this.#oldestIndex) : undefined;
+  /** The keys of the oldest change. The log must not be empty. */
+  get oldestKeys(): ChangedKeys {
+    return this.#changedAt(this.#oldestIndex);
   }
 
   /** The revision of the oldest change, or Infinity if there is none. */

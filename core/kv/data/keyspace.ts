@@ -2,6 +2,16 @@
  * The multi-version key-value map of the store. It has the current keys, and their history from the compacted revision
  * on. An item is one key with all its versions, at most one per revision. `sub`, the sub-revision, orders the changes
  * within a revision. Long operations add their work to `counter`, and yield when their budget is used (`work.ts`).
+ *
+ * Old versions leave in stages. All replicas `compact` at the same log entry, but each frees its memory when its own
+ * readers allow it (`history.ts`). To free a change means to free the version that it replaced. For example, one key
+ * was put at each revision from 2 to 9, and an open cursor reads revision 4:
+ * 1. `compact(8)` frees nothing. New reads and watches must begin at revision 8 or later.
+ * 2. `freeCompacted` with `keepFrom` 4 frees the changes up to 3, oldest first. `oldestHeld` becomes 3.
+ * 3. Only if memory is short, `trim` passes the cursor. Up to change 6, it frees the values of the versions 3 and 5,
+ *    and keeps version 4 for the cursor. `oldestHeld` becomes 6.
+ * 4. The cursor closes, and `freeCompacted` frees the changes up to 7. `oldestHeld` becomes 7. Change 8 stays, because
+ *    a watch may begin there.
  */
 import { ChangeLog, type IsNeeded } from './change-log.js';
 import { DeletedKeys } from './deleted-keys.js';
@@ -64,7 +74,9 @@ export class Keyspace {
   /** The current and the deleted keys. */
   readonly allItems: Items;
   readonly timeline: Timeline;
+  /** The keys that exist. */
   #live: KeyIndex;
+  /** The deleted keys whose versions are still in memory. */
   #deleted: DeletedKeys;
   readonly #changes: ChangeLog;
   #revision = 1;
@@ -145,6 +157,7 @@ export class Keyspace {
 
   /** Returns the revision up to which compacted changes must be freed to fit into `bytes`, or 0 if all fit. */
   lastRevisionToFree(bytes: number): number {
+    // The changes at the compacted revision itself cannot be freed (see `compactedBytes`).
     return this.#changes.lastRevisionToFree(bytes, this.#compacted - 1);
   }
 
@@ -180,33 +193,49 @@ export class Keyspace {
   ): StoredPair | undefined {
     this.counter.total += 1 + unitsOf(value.length) + Math.floor(key.length / BYTES_OF_UNIT);
     const item = this.find(key);
-    const previous = item?.put(key, value, lease, revision, sub);
-    const { id } = item ?? this.allItems.add(firstPair(key, value, lease, revision), sub);
-    const replacedBytes = previous === undefined ? 0 : dataBytesOf(previous);
-    this.#bytes += key.length + value.length - replacedBytes;
-    this.#changes.addPut(id, revision, sub, replacedBytes);
-    if (previous === undefined) {
-      if (item !== undefined) this.#deleted.delete(key);
+
+    // A new key gets an item.
+    if (item === undefined) {
+      const { id } = this.allItems.add(firstPair(key, value, lease, revision), sub);
+      this.#bytes += key.length + value.length;
+      this.#changes.addPut(id, revision, sub, /* previousBytes */ 0);
       this.#live.set(key, id);
+      return undefined;
+    }
+
+    // A current or a deleted key gets another version.
+    const previous = item.put(key, value, lease, revision, sub);
+    const previousBytes = previous === undefined ? 0 : dataBytesOf(previous);
+    this.#bytes += key.length + value.length - previousBytes;
+    this.#changes.addPut(item.id, revision, sub, previousBytes);
+
+    const wasDeleted = previous === undefined;
+    if (wasDeleted) {
+      this.#deleted.delete(key);
+      this.#live.set(key, item.id);
     }
     return previous;
   }
 
   /** Deletes the keys of the range as part of `revision`. Returns the number of deleted keys. */
   *remove(range: KeyRange, revision: number, sub = 0): Steps<number> {
-    const [from, to] = [range.key, exclusiveEnd(range)];
+    const from = range.key;
+    const to = exclusiveEnd(range);
     if (this.counter.left <= 0) yield;
+
     const keyCount = this.#live.count(from, to);
     if (keyCount > 1 && this.#deleted.isLargeDeletion(keyCount)) {
       yield* this.#removeTree(this.#live.cut(from, to), revision, sub);
       return keyCount;
     }
+
     for (let left = keyCount; left > 0;) {
       if (this.counter.left <= 0) yield;
       const ids = this.#live.take(from, to, this.#deletionsLeftInSlice);
       for (const id of ids) {
         this.#deleted.add(this.allItems.keyOf(id), id);
-        this.#changes.addDeletion(id, revision, sub, this.#markDeleted(id, revision, sub));
+        const bytes = this.#markDeleted(id, revision, sub);
+        this.#changes.addDeletion(id, revision, sub, bytes);
       }
       left -= ids.length;
     }
@@ -219,12 +248,14 @@ export class Keyspace {
    */
   *#removeTree(tree: KeyIndex, revision: number, sub: number): Steps<void> {
     this.#deleted.addTree(tree);
+
     const bytesBefore = this.#bytes;
     const walk = tree.walk('', null);
     while (walk.id !== undefined) {
       if (this.counter.left <= 0) yield;
       for (const id of walk.take(this.#deletionsLeftInSlice)) this.#markDeleted(id, revision, sub);
     }
+
     this.#changes.addDeletion(tree, revision, sub, bytesBefore - this.#bytes);
   }
 
@@ -252,6 +283,7 @@ export class Keyspace {
   *findPairs(range: KeyRange, query: RangeQuery): Steps<PairsFound> {
     const { at, limit, bytesMax, keysOnly } = query;
     if (range.end === null) return this.#findPair(range.key, query);
+
     let pairs: Pair[] = [];
     let count = 0;
     let bytes = 0;
@@ -260,11 +292,13 @@ export class Keyspace {
       if (this.counter.left <= 0) yield;
       const pair = visibleVersion(item, at);
       if (pair === undefined) continue;
+
       const isWanted = limit === 0 || count < limit;
       // The remaining keys would only be counted, and the index already has the count for the newest state.
       if (at === NEWEST && !isWanted) return { pairs, count: this.count(range), bytes };
       count++;
       if (!isWanted) continue;
+
       const size = responseBytes(pair, keysOnly);
       this.counter.total += unitsOf(size) - 1; // The iterator has already counted one unit.
       bytes += size;
@@ -297,6 +331,7 @@ export class Keyspace {
     const work =
       (unitsPerComparison * this.#changes.countAfter(revision)) / CHANGES_COUNTED_PER_UNIT;
     if (work > units) return null;
+
     this.counter.total += work;
     return this.count(range) - this.#changes.growthAfter(revision, range.key, exclusiveEnd(range));
   }
@@ -312,7 +347,7 @@ export class Keyspace {
     return new ItemIterator([this.#live.walk(from, to), ...deleted], this.allItems, this.counter);
   }
 
-  /** Compacts the history up to `revision`, which must be after `compacted`. */
+  /** Compacts the history up to `revision`, which must be after `compacted`. `freeCompacted` frees it later. */
   compact(revision: number): void {
     this.#compacted = revision;
     this.#changes.compact(revision);
@@ -324,7 +359,8 @@ export class Keyspace {
    * cluster fails instead of missing changes.
    */
   skipTo(revision: number): void {
-    this.#revision = this.#oldestHeld = revision;
+    this.#revision = revision;
+    this.#oldestHeld = revision;
     this.compact(revision);
   }
 
@@ -333,27 +369,50 @@ export class Keyspace {
    * revision `keepFrom` on needs. Then defragments the memory. Returns true if there is more to do.
    */
   freeCompacted(steps: number, keepFrom: number): boolean {
+    // A watch from a revision needs the changes of that revision too, so only earlier changes are freed.
     const lastToFree = Math.min(this.#compacted, keepFrom) - 1;
     this.#oldestHeld = Math.max(this.#oldestHeld, lastToFree);
     this.timeline.freeBefore(lastToFree);
-    for (let left = steps; ; left--) {
-      const changed = this.#changes.oldestUpTo(lastToFree);
-      if (changed === undefined) {
-        this.counter.total += this.allItems.slabs.defragment(left);
-        return this.allItems.slabs.isFragmented;
-      }
-      if (left === 0) return true;
+
+    let stepsLeft = steps;
+    while (this.#changes.oldestRevision <= lastToFree) {
+      if (stepsLeft === 0) return true;
+      stepsLeft--;
       this.counter.total++;
-      const revision = this.#changes.oldestRevision;
-      // A large deletion is one change with a tree of keys. Each step frees only a few of these keys.
-      if (changed instanceof KeyIndex) {
-        for (const id of changed.take('', null, KEYS_DELETED_PER_UNIT))
-          this.#freeVersions(id, revision, false);
-        if (changed.size > 0) continue;
-        this.#deleted.deleteTree(changed);
-      } else this.#freeVersions(changed, revision, true);
-      this.#changes.removeOldest();
+      this.#freeOldestChange();
     }
+
+    const { slabs } = this.allItems;
+    this.counter.total += slabs.defragment(stepsLeft);
+    return slabs.isFragmented;
+  }
+
+  /** Does one step. A large deletion is one change with a tree of keys, and a step frees only a few of these keys. */
+  #freeOldestChange(): void {
+    const { oldestKeys: changed, oldestRevision: revision } = this.#changes;
+    if (changed instanceof KeyIndex) {
+      for (const id of changed.take('', null, KEYS_DELETED_PER_UNIT))
+        this.#freeVersions(id, revision, /* isFromTree */ true);
+      if (changed.size > 0) return;
+      this.#deleted.deleteTree(changed);
+    } else {
+      this.#freeVersions(changed, revision, /* isFromTree */ false);
+    }
+
+    this.#changes.removeOldest();
+  }
+
+  /** Frees the versions that the change at `revision` replaced, or the whole key if that change finally deleted it. */
+  #freeVersions(id: Handle, revision: number, isFromTree: boolean): void {
+    const item = this.allItems.get(id);
+    if (item.deletedAt !== revision) {
+      item.freeVersionsBefore(revision);
+      return;
+    }
+
+    // `#deleted` shares the tree of a large deletion, and the caller has already taken the key out of that tree.
+    if (!isFromTree) this.#deleted.delete(item.key);
+    item.free();
   }
 
   /**
@@ -369,20 +428,6 @@ export class Keyspace {
     return done;
   }
 
-  /**
-   * Frees the versions that the change at `revision` replaced, or the whole key if that change finally deleted it.
-   * `isSingleDeletion` is false for a key of a large deletion, whose whole tree the caller removes from `#deleted`.
-   */
-  #freeVersions(id: Handle, revision: number, isSingleDeletion: boolean): void {
-    const item = this.allItems.get(id);
-    if (item.deletedAt !== revision) {
-      item.freeVersionsBefore(revision);
-      return;
-    }
-    if (isSingleDeletion) this.#deleted.delete(item.key);
-    item.free();
-  }
-
   /** Returns the changes from `position` on. These changes must not have been removed by `freeCompacted`. */
   changesFrom(position: HistoryPosition, units: number): ChangesRead {
     return this.#changes.read(position, this.#revision, this.counter, units);
@@ -392,7 +437,8 @@ export class Keyspace {
   withoutKeys(): Keyspace {
     const keyspace = new Keyspace(this.counter);
     keyspace.#revision = this.#revision;
-    keyspace.#compacted = keyspace.#oldestHeld = this.#compacted;
+    keyspace.#compacted = this.#compacted;
+    keyspace.#oldestHeld = this.#compacted;
     return keyspace;
   }
 
@@ -406,11 +452,13 @@ export class Keyspace {
   ): Steps<Keyspace> {
     const keyspace = new Keyspace(counter, allItems, timeline);
     keyspace.#revision = revision;
-    keyspace.#compacted = keyspace.#oldestHeld = compacted;
+    keyspace.#compacted = compacted;
+    keyspace.#oldestHeld = compacted;
     keyspace.#live = live;
     keyspace.#size = live.size;
     keyspace.#bytes = bytes;
     keyspace.#deleted = new DeletedKeys(deleted);
+
     yield* restoreChanges(keyspace.#changes, compacted, keyspace.iterate('', null), counter);
     keyspace.#changes.compact(compacted);
     return keyspace;

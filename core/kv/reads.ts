@@ -16,10 +16,10 @@ import { validateOperation, isReadOnly } from './validation.js';
 import { writeSentAsRead } from './refusal.js';
 import { READ_BYTES_MAX, TXN_READ_KEYS_MAX, rangeResult } from './ranges/answer-reader.js';
 import { finish, unitsOf } from './work.js';
+import { chooseBranches } from './compares.js';
 import {
-  chooseBranches,
-  listSteps,
-  checkSteps,
+  listChosenOperations,
+  checkOperations,
   Execution,
   perform,
   type SimpleOperation,
@@ -47,12 +47,12 @@ export function executeRead(
   // An unlimited work budget keeps the generators below from pausing.
   keyspace.counter.beginSlice(Infinity);
   const branches = finish(chooseBranches(operation, keyspace, asOf));
-  const steps = listSteps(operation, branches);
-  const refusal = checkSteps(steps, state);
+  const chosen = listChosenOperations(operation, branches);
+  const refusal = checkOperations(chosen, state);
   if (refusal !== null) return refusal;
   if (
     operation.kind === 'txn' &&
-    !visitsAtMost(TXN_READ_KEYS_MAX - comparedKeys, steps, keyspace, asOf)
+    !visitsAtMost(TXN_READ_KEYS_MAX - comparedKeys, chosen, keyspace, asOf)
   ) {
     // Limit 2. An outline is a result without pairs. The outline can't be null, because `branches` come from this
     // operation.
@@ -100,14 +100,14 @@ export function countComparedKeys(
 
 function visitsAtMost(
   keysMax: number,
-  steps: readonly SimpleOperation[],
+  operations: readonly SimpleOperation[],
   keyspace: Keyspace,
   asOf: number,
 ): boolean {
   let keysLeft = keysMax;
-  for (const step of steps) {
-    if (step.kind === 'range' && keysLeft >= 0)
-      keysLeft -= countVisitedKeys(step, keyspace, asOf, keysLeft);
+  for (const operation of operations) {
+    if (operation.kind === 'range' && keysLeft >= 0)
+      keysLeft -= countVisitedKeys(operation, keyspace, asOf, keysLeft);
   }
   return keysLeft >= 0;
 }

@@ -11,7 +11,7 @@ import { SnapshotCursor } from './snapshot/snapshot-cursor.js';
 import type { SnapshotRestorer } from './snapshot/snapshot-restorer.js';
 import type { Applied, Command, ExpireKeys, Write } from './commands/command.js';
 import { CommandMalformed, decodeCommand } from './commands/command-text.js';
-import { checkSteps } from './execution.js';
+import { checkOperations } from './execution.js';
 import type { Epochs } from './epoch.js';
 import { DatabaseCursor } from './etcd-snapshot/export.js';
 import { NEWEST, type Keyspace } from './data/keyspace.js';
@@ -376,7 +376,7 @@ export class Store {
     // Revision 0 asks for the newest state. A resumed range keeps the revision at which it began.
     const revision = requested.revision || (progress?.revision ?? this.#readRevision);
     const range = { ...requested, revision };
-    const refused = validateOperation(range) ?? checkSteps([range], this.#state);
+    const refused = validateOperation(range) ?? checkOperations([range], this.#state);
     if (refused !== null) {
       // If the client asked for the newest state, a range that can't resume may restart at a newer revision.
       return progress !== undefined && requested.revision === NEWEST

@@ -3,7 +3,8 @@
  * `Store.beginTxn` opens the cursor. The result has the chosen branches, but no pairs: the client or the proxy reads
  * the pairs with separate ranges (core/api/omitted-pairs.ts).
  */
-import { checkSteps, chooseBranches, listSteps, type Branches } from './execution.js';
+import { chooseBranches, type Branches } from './compares.js';
+import { checkOperations, listChosenOperations } from './execution.js';
 import { LONG_RANGE_KEYS, SELECTING_FACTOR } from './ranges/range-cursor.js';
 import { READER_CLOSED } from './refusal.js';
 import { buildOutline } from './sessions/outline.js';
@@ -55,7 +56,8 @@ export class TxnCursor {
     if (done !== true) return { kind: 'txn-part', result: null };
     this.close();
     const result = buildOutline(this.#txn, { revision: this.oldestRevision, branches });
-    return checkSteps(listSteps(this.#txn, branches), this.#state) ?? { kind: 'txn-part', result };
+    const chosen = listChosenOperations(this.#txn, branches);
+    return checkOperations(chosen, this.#state) ?? { kind: 'txn-part', result };
   }
 
   close(): void {

@@ -1,10 +1,10 @@
 /**
  * The compares of a transaction, which are its conditions. `txn.ts` uses this file to parse them, to write them into
- * the log, and to describe them for people. `execution.ts` evaluates them.
+ * the log, and to describe them for people. `compares.ts` evaluates them.
  */
 import type { Compare as CompareRequest } from '#proto/generated/messages.js';
 import { describeKeys, describeValue } from '../text/descriptions.js';
-import { compareValues } from '../execution.js';
+import { compareValues } from '../compares.js';
 import { checkKey } from './limits.js';
 import * as text from '../text/json-fields.js';
 import { refused } from '../refusal.js';

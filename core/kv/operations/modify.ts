@@ -9,7 +9,8 @@
  */
 import type { ModifyRequest } from '#proto/generated/messages.js';
 import { deadlineOf, encodeDeadline } from '../../api/reserved.js';
-import { checkPut, evaluateCompare, Execution, matchesKey, putKey } from '../execution.js';
+import { evaluateCompare, matchesKey } from '../compares.js';
+import { checkPut, Execution, putKey } from '../execution.js';
 import { NEWEST } from '../data/keyspace.js';
 import { noKeyToKeep, refused } from '../refusal.js';
 import { checkQuota, type State } from '../state.js';

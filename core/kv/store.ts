@@ -98,7 +98,7 @@ export class Store {
     appliedIndex: number,
     rules: StateRules = productionRules,
   ): Store {
-    const restored = restorer.end();
+    const restored = restorer.takeState();
     const sessions = rules.restoresSessions() ? restored.sessions : new SessionTable();
     return new Store(
       rules,

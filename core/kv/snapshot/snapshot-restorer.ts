@@ -11,7 +11,7 @@ import { isGrantedBefore, LeaseTable, BEFORE_ALL_LEASES } from '../lease-table.j
 import { KeyIndex } from '../data/key-index.js';
 import { Timeline, type Stamp } from '../data/timeline.js';
 import { SessionTable } from '../sessions/session-table.js';
-import { nextCompactAfter, parseStateLine, type StateHead } from './state-lines.js';
+import { nextCompactAfter, parseStateLine, type StateHead, type StateLine } from './state-lines.js';
 import { NO_LEASE, type ByteString, type Pair } from '../types.js';
 import { unitsOf, WorkCounter, type Steps } from '../work.js';
 import type { Member } from '../members.js';
@@ -30,9 +30,20 @@ export class SnapshotMalformed extends Error {
   }
 }
 
+type Phase =
+  /** `add` collects the lines. */
+  | { readonly kind: 'reading' }
+  /** All lines have arrived. Each call of `finish` builds a slice of the indexes. */
+  | { readonly kind: 'building'; readonly steps: Steps<StateContents> }
+  /** The state waits for `takeState`. */
+  | { readonly kind: 'restored'; readonly state: StateContents }
+  /** `line` is the first invalid or missing line. Later lines are ignored. */
+  | { readonly kind: 'failed'; readonly line: number; readonly problem: string };
+
 /**
- * Call `add` for each line, then `finish` until it returns true, and then `end`. Only `end` throws for an invalid line,
- * because the caller must first find out whether the file is complete.
+ * The storage uses this class as its `StateReader` (core/storage/types.ts): it calls `begin`, `add` for each line, and
+ * `finish` until that returns true. Then the store calls `takeState`. Only `takeState` throws for an invalid line,
+ * because the storage must first find out whether the file is complete.
  */
 export class SnapshotRestorer {
   /** A node that starts looks for members and users in its log, before the node has applied the log. */
@@ -42,10 +53,7 @@ export class SnapshotRestorer {
   readonly #sliceUnits: number;
   #builder = new StateBuilder();
   #lineCount = 0;
-  /** The problem of the first invalid line, or null. Later lines are ignored. */
-  #problem: string | null = null;
-  #buildSteps: Steps<StateContents> | null = null;
-  #restored: StateContents | null = null;
+  #phase: Phase = { kind: 'reading' };
 
   /** `sliceUnits` is the amount of work that one call of `finish` does (see `work.ts`). */
   constructor(counter = new WorkCounter(), sliceUnits: number = Infinity) {
@@ -57,7 +65,7 @@ export class SnapshotRestorer {
   begin(): void {
     this.#builder = new StateBuilder();
     this.#lineCount = 0;
-    this.#problem = this.#buildSteps = this.#restored = null;
+    this.#phase = { kind: 'reading' };
   }
 
   /** The first line of the state, or null if it was not read. */
@@ -65,58 +73,76 @@ export class SnapshotRestorer {
     return this.#builder.head;
   }
 
-  /** The first problem that was found in the lines, or null. */
+  /** Says which line is invalid and why, or is null if no problem was found. */
   get fault(): string | null {
-    return this.#problem === null ? null : `line ${this.#lineCount} of its state ${this.#problem}`;
+    const phase = this.#phase;
+    return phase.kind === 'failed' ? `line ${phase.line} of its state ${phase.problem}` : null;
   }
 
   add(line: string): void {
-    if (this.#problem !== null) return;
+    if (this.#phase.kind === 'failed') return;
+
     this.#lineCount += 1;
     this.counter.total += 1 + unitsOf(line.length);
     try {
       this.#builder.add(line);
     } catch (error) {
-      this.#problem = messageOrRethrow(error);
+      this.#fail(this.#lineCount, error);
     }
   }
 
-  /** Builds a part of the indexes. Returns true when the indexes are complete, or if the lines are invalid. */
+  /** Builds one slice of the indexes. Returns true when the indexes are complete, or if the lines are invalid. */
   finish(): boolean {
-    if (this.#problem !== null || this.#restored !== null) return true;
-    this.#buildSteps ??= this.#builder.build(this.counter);
+    if (this.#phase.kind === 'reading')
+      this.#phase = { kind: 'building', steps: this.#builder.build(this.counter) };
+    if (this.#phase.kind === 'building') this.#buildSlice(this.#phase.steps);
+    return this.#phase.kind !== 'building';
+  }
+
+  /** Builds all that remains, returns the state, and resets this object. Throws `SnapshotMalformed`. */
+  takeState(): StateContents {
+    while (this.#phase.kind === 'reading' || this.#phase.kind === 'building') this.finish();
+    const phase = this.#phase;
+    if (phase.kind === 'failed') throw new SnapshotMalformed(phase.line, phase.problem);
+
+    this.begin();
+    return phase.state;
+  }
+
+  #buildSlice(steps: Steps<StateContents>): void {
     this.counter.beginSlice(this.#sliceUnits);
     try {
-      const step = this.#buildSteps.next();
-      if (step.done === true) this.#restored = step.value;
-      return step.done === true;
+      const step = steps.next();
+      if (step.done === true) this.#phase = { kind: 'restored', state: step.value };
     } catch (error) {
-      this.#problem = messageOrRethrow(error);
-      this.#lineCount += 1; // Something is missing, so the error names the line after the last one.
-      return true;
+      // Something is missing, so the error names the line after the last one.
+      this.#fail(this.#lineCount + 1, error);
     }
   }
 
-  /** Returns the restored state and resets this object. Throws `SnapshotMalformed`. */
-  end(): StateContents {
-    while (!this.finish());
-    const restored = this.#restored;
-    if (restored === null) throw new SnapshotMalformed(this.#lineCount, this.#problem ?? '');
-    this.begin();
-    return restored;
+  /** Records an invalid line. Any other error is not the snapshot's fault, and is thrown again. */
+  #fail(line: number, error: unknown): void {
+    if (!(error instanceof Malformed)) throw error;
+    this.#phase = { kind: 'failed', line, problem: error.message };
   }
 }
+
+type LineOf<Kind> = Extract<StateLine, { kind: Kind }>;
 
 /** Collects the state line by line. Throws `Malformed` at a line that does not fit the earlier lines. */
 class StateBuilder {
   /** The first line, which has the revision and the size of each section. */
   head: StateHead | null = null;
+
+  // The last line of each section, to check the order.
   private lastKey: ByteString = '';
   private lastOldVersion: Pair | null = null;
   private lastSessionOpened = 0;
   private lastLease = BEFORE_ALL_LEASES;
   private lastMember = 0;
   private lastStamped = 0;
+
+  // The state so far.
   private readonly timeline = new Timeline();
   /** The size of the current keys and values. */
   private bytes = 0;
@@ -136,6 +162,7 @@ class StateBuilder {
       this.head = line.head;
       return;
     }
+
     const head = this.#requireHead();
     switch (line.kind) {
       case 'key':
@@ -147,25 +174,12 @@ class StateBuilder {
       case 'stamp':
         this.#addStamp(line.stamp, head);
         return;
-      case 'session': {
-        const { sessions, lastSessionOpened } = this;
-        checkOrder(lastSessionOpened, line.session.opened);
-        if (sessions.get(line.session.session) !== undefined)
-          throw new Malformed('is a second line of a session');
-        this.lastSessionOpened = line.session.opened;
-        sessions.add(line.session);
+      case 'session':
+        this.#addSession(line);
         return;
-      }
-      case 'lease': {
-        const { lease } = line;
-        const { leases, lastLease } = this;
-        if (!isGrantedBefore(lastLease, lease)) throw new Malformed('is out of order');
-        if (leases.get(lease.lease) !== undefined)
-          throw new Malformed('is a second line of a lease');
-        this.lastLease = lease;
-        leases.add(lease);
+      case 'lease':
+        this.#addLease(line);
         return;
-      }
       case 'auth':
       case 'user':
       case 'role':
@@ -173,27 +187,29 @@ class StateBuilder {
         this.auth.add(line);
         return;
       case 'member':
-        checkOrder(this.lastMember, line.node);
-        this.lastMember = line.node;
-        this.members.set(line.node, line.member);
+        this.#addMember(line);
     }
   }
 
+  /** Checks that no line is missing, and builds the keyspace. */
   *build(counter: WorkCounter): Steps<StateContents> {
     const head = this.#requireHead();
-    this.#checkLastOldVersion();
+    this.#checkEndOfKey();
+
     const { items, live, deleted, leases, sessions, members, auth, bytes } = this;
     expectCount('keys', live.size, head.keys);
     expectCount('sessions', sessions.size, head.sessions);
     expectCount('leases', leases.size, head.leases);
     expectCount('lines about users and roles', auth.lineCount, head.auth);
     expectCount('members', members.size, head.members);
+
     for (const lease of leases.idsWithKeys()) {
       if (counter.left <= 0) yield;
       counter.total++;
       if (leases.get(lease) === undefined)
         throw new Malformed(`is missing: the line of lease ${lease}`);
     }
+
     const state = { ...head, bytes, timeline: this.timeline };
     const keyspace = yield* Keyspace.restored(items, live, deleted, state, counter);
     return {
@@ -219,6 +235,7 @@ class StateBuilder {
     if (pair.key === '') throw new Malformed('has an empty key');
     if (pair.modRevision > head.revision) throw new Malformed('is newer than the state');
     if (this.lastOldVersion !== null) throw new Malformed('is a key after older versions');
+
     const { id } = this.items.add(pair, checkSubRevision(sub));
     if (pair.lease !== NO_LEASE) this.leases.moveKey(pair.key, id, NO_LEASE, pair.lease);
     this.live.append(pair.key, id);
@@ -226,7 +243,58 @@ class StateBuilder {
     this.lastKey = pair.key;
   }
 
+  #addStamp({ revision, timeMs, user }: Stamp, head: StateHead): void {
+    checkOrder(this.lastStamped, revision);
+    if (revision > head.revision) throw new Malformed('is newer than the state');
+
+    this.lastStamped = revision;
+    this.timeline.add(revision, timeMs, user);
+  }
+
+  #addSession({ session }: LineOf<'session'>): void {
+    checkOrder(this.lastSessionOpened, session.opened);
+    if (this.sessions.get(session.session) !== undefined)
+      throw new Malformed('is a second line of a session');
+
+    this.lastSessionOpened = session.opened;
+    this.sessions.add(session);
+  }
+
+  #addLease({ lease }: LineOf<'lease'>): void {
+    if (!isGrantedBefore(this.lastLease, lease)) throw new Malformed('is out of order');
+    if (this.leases.get(lease.lease) !== undefined)
+      throw new Malformed('is a second line of a lease');
+
+    this.lastLease = lease;
+    this.leases.add(lease);
+  }
+
+  #addMember({ node, member }: LineOf<'member'>): void {
+    checkOrder(this.lastMember, node);
+
+    this.lastMember = node;
+    this.members.set(node, member);
+  }
+
+  /** Old versions follow all current keys. So a key that is not in `live` by now is a deleted key. */
   #addOldVersion(version: Pair, sub: number, head: StateHead): void {
+    this.#checkOldVersion(version, head);
+    this.lastOldVersion = version;
+
+    const id = this.live.get(version.key);
+    if (id === undefined) {
+      this.#addToDeletedKey(version, sub);
+      return;
+    }
+
+    const item = this.items.get(id);
+    if (version.modRevision >= item.changedAt)
+      throw new Malformed('follows a version newer than its key');
+    item.addOldVersion(version, sub);
+  }
+
+  /** Checks an old version against the one before it. They are sorted by key, and then by revision. */
+  #checkOldVersion(version: Pair, head: StateHead): void {
     const last = this.lastOldVersion;
     const isSameKey = last?.key === version.key;
     if (version.key === '') throw new Malformed('has an empty key');
@@ -235,25 +303,14 @@ class StateBuilder {
     if (isSameKey && last.modRevision >= version.modRevision) {
       throw new Malformed('is out of order');
     }
+
     // A tombstone marks a deletion. It must follow a put, unless a compaction at its revision has removed that put.
     const mayDelete = isSameKey ? !isTombstone(last) : version.modRevision === head.compacted;
     if (isTombstone(version) && !mayDelete) {
       throw new Malformed('deletes a key that was not there');
     }
-    if (!isSameKey) this.#checkLastOldVersion();
-    this.lastOldVersion = version;
-    const id = this.live.get(version.key);
-    const currentItem = id === undefined ? id : this.items.get(id);
-    if (currentItem === undefined) this.#addToDeletedKey(version, sub);
-    else if (version.modRevision < currentItem.changedAt) currentItem.addOldVersion(version, sub);
-    else throw new Malformed('follows a version newer than its key');
-  }
 
-  #addStamp({ revision, timeMs, user }: Stamp, head: StateHead): void {
-    checkOrder(this.lastStamped, revision);
-    if (revision > head.revision) throw new Malformed('is newer than the state');
-    this.lastStamped = revision;
-    this.timeline.add(revision, timeMs, user);
+    if (!isSameKey) this.#checkEndOfKey();
   }
 
   #addToDeletedKey(version: Pair, sub: number): void {
@@ -265,16 +322,11 @@ class StateBuilder {
   }
 
   /** Checks a key after its last older version. The key must exist now, or end with a deletion. */
-  #checkLastOldVersion(): void {
+  #checkEndOfKey(): void {
     const last = this.lastOldVersion;
     if (last === null || isTombstone(last) || this.live.get(last.key) !== undefined) return;
     throw new Malformed('follows a version of a key that neither exists nor was deleted');
   }
-}
-
-function messageOrRethrow(error: unknown): string {
-  if (error instanceof Malformed) return error.message;
-  throw error;
 }
 
 /** The sub-revision orders the changes within one revision. The store has 32 bits for a sub-revision. */

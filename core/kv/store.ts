@@ -26,6 +26,7 @@ import type {
   LeaseView,
   Operation,
   OperationResult,
+  Put,
   Range,
   Refused,
   SessionView,
@@ -56,11 +57,20 @@ import { check, checkEqual } from '../invariants/checks.js';
 /** The fields of a command that say when it was proposed, and for whom. */
 type Stamped = Pick<Write, 'timeMs' | 'user'>;
 
-interface EntryInProgress {
+type Phase =
+  /** The store can apply the next entry. */
+  | { readonly kind: 'ready' }
+  | Applying
+  /** The store is a result of `withoutKeys`. It stays in this phase until the node replaces it. */
+  | { readonly kind: 'keys-dropped' };
+
+/** An entry is partly applied, and waits for `continueApply`. */
+interface Applying {
+  readonly kind: 'applying';
   readonly command: Stamped;
   readonly index: number;
   /** The work of one slice. */
-  readonly units: number;
+  readonly sliceUnits: number;
   readonly steps: Steps<Applied>;
 }
 
@@ -69,16 +79,16 @@ interface MembershipEntry {
   readonly text?: string;
 }
 
+const READY: Phase = { kind: 'ready' };
+
 const LINES_PER_BATCH = 1024;
 
 export class Store {
   readonly history: History;
   readonly #state: State;
   #appliedIndex: number;
-  #areKeysDropped = false;
-  #entryInProgress: EntryInProgress | null = null;
-  /** Whether the last entry given to `beginApply` retries an earlier write, and therefore changes nothing. */
-  isDuplicate = false;
+  #phase: Phase = READY;
+  #isDuplicate = false;
 
   /** Creates an empty store. Only this class passes `contents` and `appliedIndex`. */
   constructor(
@@ -110,21 +120,23 @@ export class Store {
 
   /**
    * Returns a store with the same position, members and users, but without keys, leases and sessions. A node uses such
-   * a store while loading a newer state. That store must not answer reads, and cannot apply entries.
+   * a store while loading a newer state. That store cannot apply entries. It would answer reads as if no key existed,
+   * so the node must check `areKeysDropped` first.
    */
   withoutKeys(): Store {
     const { rules } = this.#state;
     const keyspace = this.#state.keyspace.withoutKeys();
     const leases = new LeaseTable(keyspace.allItems);
     const contents = { ...this.#state, keyspace, leases, sessions: new SessionTable() };
+
     const store = new Store(rules, keyspace.counter, contents, this.#appliedIndex);
-    store.#areKeysDropped = true;
+    store.#phase = { kind: 'keys-dropped' };
     return store;
   }
 
   /** Whether this store is a result of `withoutKeys`. */
   get areKeysDropped(): boolean {
-    return this.#areKeysDropped;
+    return this.#phase.kind === 'keys-dropped';
   }
 
   /** The index of the last entry that was applied or skipped. */
@@ -172,9 +184,11 @@ export class Store {
    */
   authorizeWrite(write: Write): Refused | null {
     const refused = checkPermission(write.operation, write.user, this.#state);
+    if (refused === null) return null;
+
     // A retry of a write that was permitted and applied earlier may still get its stored answer.
-    const outcome = refused && answerForbiddenWrite(this.#state, write, refused);
-    return outcome?.kind === 'refused' ? outcome : null;
+    const outcome = answerForbiddenWrite(this.#state, write, refused);
+    return outcome.kind === 'refused' ? outcome : null;
   }
 
   /** Returns the stored answer or the refusal that this write would get now, or null if it would be executed. */
@@ -236,44 +250,63 @@ export class Store {
   beginApply(index: number, text: string, decoded: Command | null, units: number): Applied | null {
     this.#assertIsNext(index);
     const command = decoded ?? decodeCommand(text);
-    this.isDuplicate =
-      command.kind === 'write' && findStoredAnswer(this.#state, command) !== undefined;
+    const state = this.#state;
+    this.#isDuplicate = command.kind === 'write' && findStoredAnswer(state, command) !== undefined;
+
     // Single puts and bookkeeping (sessions, members, logins) are short, so they need no slices.
-    if (command.kind === 'write' && command.operation.kind === 'put') {
-      this.#appliedIndex = index;
-      const { revision } = this.#state.keyspace;
-      const applied = applyPut(this.#state, command, command.operation, index);
-      this.#stampIfChanged(revision, command);
-      return applied;
+    switch (command.kind) {
+      case 'write':
+        if (command.operation.kind === 'put')
+          return this.#applyPut(index, command, command.operation);
+        return this.#beginSlices(index, command, units, applyWrite(state, command, index));
+      case 'expire-lease':
+        return this.#beginSlices(index, command, units, expireLease(state, command));
+      case 'expire-keys':
+        return this.#beginSlices(index, command, units, expireKeys(state, command));
+      default:
+        this.#appliedIndex = index;
+        return applyBookkeeping(state, command, index);
     }
-    let steps: Steps<Applied>;
-    if (command.kind === 'write') steps = applyWrite(this.#state, command, index);
-    else if (command.kind === 'expire-lease') steps = expireLease(this.#state, command);
-    else if (command.kind === 'expire-keys') steps = expireKeys(this.#state, command);
-    else {
-      this.#appliedIndex = index;
-      return applyBookkeeping(this.#state, command, index);
-    }
-    this.#entryInProgress = { command, index, units: this.#state.rules.sliceOf(units), steps };
+  }
+
+  #applyPut(index: number, write: Write, put: Put): Applied {
+    this.#appliedIndex = index;
+    const revisionBefore = this.revision;
+    const applied = applyPut(this.#state, write, put, index);
+    this.#stampIfChanged(revisionBefore, write);
+    return applied;
+  }
+
+  #beginSlices(
+    index: number,
+    command: Stamped,
+    units: number,
+    steps: Steps<Applied>,
+  ): Applied | null {
+    const sliceUnits = this.#state.rules.sliceOf(units);
+    this.#phase = { kind: 'applying', command, index, sliceUnits, steps };
     return this.continueApply();
   }
 
   /** Does the next slice of the entry in progress. Returns null if the entry is not finished. */
   continueApply(): Applied | null {
-    const entry = this.#entryInProgress;
-    if (entry === null) throw new Error('no entry is being applied.');
-    this.#state.keyspace.counter.beginSlice(entry.units);
-    const { revision } = this.#state.keyspace;
-    const step = entry.steps.next();
-    this.#stampIfChanged(revision, entry.command);
+    const phase = this.#phase;
+    if (phase.kind !== 'applying') throw new Error('no entry is being applied.');
+
+    this.#state.keyspace.counter.beginSlice(phase.sliceUnits);
+    const revisionBefore = this.revision;
+    const step = phase.steps.next();
+    this.#stampIfChanged(revisionBefore, phase.command);
     if (step.done !== true) return null;
-    this.#entryInProgress = null;
-    this.#appliedIndex = entry.index;
+
+    this.#phase = READY;
+    this.#appliedIndex = phase.index;
     // A compaction only marks old versions. `freeCompacted` removes these versions later.
     if (step.value.kind === 'compact') this.history.recordCompaction();
     return step.value;
   }
 
+  /** If the command has made a new revision, records its time and its user. */
   #stampIfChanged(revisionBefore: number, { timeMs, user }: Stamped): void {
     const { revision, timeline } = this.#state.keyspace;
     if (revision > revisionBefore && timeMs !== undefined) timeline.add(revision, timeMs, user);
@@ -281,11 +314,23 @@ export class Store {
 
   /** True while an entry is in progress. Reads see the state before that entry. */
   get isApplying(): boolean {
-    return this.#entryInProgress !== null;
+    return this.#phase.kind === 'applying';
+  }
+
+  /**
+   * Whether the last command retries an earlier write, and therefore changes nothing. An entry without a command leaves
+   * this value as it is. It is not a part of the result, so that a put needs no further object.
+   */
+  get isDuplicate(): boolean {
+    return this.#isDuplicate;
   }
 
   /** Skips the entry `index`, which contains no command. */
   skip(index: number): void {
+    this.#advanceTo(index);
+  }
+
+  #advanceTo(index: number): void {
     this.#assertIsNext(index);
     this.#appliedIndex = index;
   }
@@ -297,30 +342,33 @@ export class Store {
   applyMembership(index: number, { membership, text }: MembershipEntry): Applied | null {
     const nodes = [...membership.voters, ...membership.learners];
     if (text === undefined) {
-      this.#keepMembers(index, nodes);
+      this.#advanceTo(index);
+      this.#updateMembers(nodes);
       return null;
     }
+
     const command = decodeCommand(text);
     if (command.kind !== 'write' || command.operation.kind !== 'change-member')
       throw new CommandMalformed('the command of a membership is not a change of a member.');
-    this.#keepMembers(index, nodes);
-    this.isDuplicate = false;
+
+    this.#advanceTo(index);
+    this.#updateMembers(nodes);
+    this.#isDuplicate = false;
     return applyMemberChange(this.#state, command, command.operation, index);
   }
 
-  /** Removes the records of all members that are not in `nodes`. */
-  #keepMembers(index: number, nodes: readonly number[]): void {
-    this.skip(index);
+  /** Records the highest id, and removes all members that are not in `nodes`. That may raise the quota. */
+  #updateMembers(nodes: readonly number[]): void {
     const state = this.#state;
     state.highestMember = Math.max(state.highestMember, ...nodes);
+
     if (!state.rules.forgetsRemovedMembers()) return;
     for (const node of state.members.keys()) if (!nodes.includes(node)) state.members.delete(node);
     state.quota = computeQuota(state.members);
   }
 
   #assertIsNext(index: number): void {
-    if (index === this.#appliedIndex + 1 && this.#entryInProgress === null && !this.#areKeysDropped)
-      return;
+    if (this.#phase.kind === 'ready' && index === this.#appliedIndex + 1) return;
     throw new Error(`entry ${index} cannot be applied now, after entry ${this.#appliedIndex}.`);
   }
 
@@ -345,9 +393,13 @@ export class Store {
     });
   }
 
-  /** While an entry is partly applied, reads use the last complete revision, so that they see none of its changes. */
+  /**
+   * While an entry is partly applied, reads use the last complete revision. `NEWEST` would break atomicity:
+   * 1. At revision 7, a transaction begins to put the keys a and b. Its slice ends after a.
+   * 2. A read of `NEWEST` would see the new a, and the old b. A read of revision 7 sees both old values.
+   */
   get #readRevision(): number {
-    return this.#entryInProgress === null ? NEWEST : this.#state.keyspace.revision;
+    return this.isApplying ? this.revision : NEWEST;
   }
 
   /**
@@ -363,30 +415,37 @@ export class Store {
 
   /** Starts to evaluate a read-only transaction in slices, while writes continue. Close the cursor to stop early. */
   beginTxn(txn: Txn): TxnCursor | Refused {
-    const refused = validateOperation(txn) ?? (isReadOnly(txn) ? null : writeSentAsRead(txn.kind));
-    return refused ?? this.history.pin(new TxnCursor(this.#state, txn, this.history.unpin));
+    const invalid = validateOperation(txn);
+    if (invalid !== null) return invalid;
+    if (!isReadOnly(txn)) return writeSentAsRead(txn.kind);
+
+    return this.history.pin(new TxnCursor(this.#state, txn, this.history.unpin));
   }
 
   /**
    * Starts to read the present state of a range in slices, while writes continue. Close the cursor to stop early. A
-   * range with `progress` resumes a response that another node has partly sent.
+   * range with `progress` resumes a response that another node has partly sent. It may have to restart:
+   * 1. A client asks for the newest state. A node sends a part of revision 7, and fails.
+   * 2. This node cannot resume, because revision 7 is compacted by now.
+   * 3. The client did not ask for revision 7, so it gets no refusal. The range restarts at the newest revision.
    */
   beginRange(requested: Range): RangeCursor | Refused {
     const { progress, ...fromStart } = requested;
     // Revision 0 asks for the newest state. A resumed range keeps the revision at which it began.
     const revision = requested.revision || (progress?.revision ?? this.#readRevision);
-    const range = { ...requested, revision };
-    const refused = validateOperation(range) ?? checkOperations([range], this.#state);
+
+    // The checks must see the revision that is really read. The cursor gets it as a separate argument.
+    const resolved = { ...requested, revision };
+    const refused = validateOperation(resolved) ?? checkOperations([resolved], this.#state);
     if (refused !== null) {
-      // If the client asked for the newest state, a range that can't resume may restart at a newer revision.
-      return progress !== undefined && requested.revision === NEWEST
-        ? this.beginRange(fromStart)
-        : refused;
+      const mayRestart = progress !== undefined && requested.revision === NEWEST;
+      return mayRestart ? this.beginRange(fromStart) : refused;
     }
+
     const { history, isApplying } = this;
-    return history.pin(
-      new RangeCursor(this.#state.keyspace, requested, revision, isApplying, history.unpin),
-    );
+    const { keyspace } = this.#state;
+    const cursor = new RangeCursor(keyspace, requested, revision, isApplying, history.unpin);
+    return history.pin(cursor);
   }
 
   get sessionCount(): number {
@@ -441,7 +500,8 @@ export class Store {
    * answer. Returns true if more can be removed now. While an entry is in progress, this method does nothing.
    */
   freeCompacted(steps: number): boolean {
-    return this.#entryInProgress === null && this.history.freeCompacted(steps);
+    if (this.isApplying) return false;
+    return this.history.freeCompacted(steps);
   }
 
   /** Starts to read the present state in slices, while writes continue. Close the cursor when you stop early. */
@@ -490,7 +550,7 @@ export class Store {
 
   checkAtRest(): void {
     check('no entry is partly applied', !this.isApplying);
-    check('the store has its keys', !this.#areKeysDropped);
+    check('the store has its keys', !this.areKeysDropped);
     this.#state.sessions.checkAtRest();
     this.history.checkAtRest();
   }

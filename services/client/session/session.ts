@@ -5,11 +5,19 @@
  * At the first write it opens a session in the replicated state (Raft dissertation, section 6.3). It numbers the
  * writes, and after a failover it retries unanswered writes under the same number, by which the nodes deduplicate them.
  * So an acknowledged write happens exactly once, and any other write at most once. Long answers resume after their last
- * message.
+ * message. `failover.ts` decides when to leave a peer.
+ *
+ * A call is *settled* when it has its final result, and *in flight* while it has an `attemptId`. It has four states:
+ *
+ * | state    | settled | in flight | kept in               | next state                                       |
+ * | -------- | ------- | --------- | --------------------- | ------------------------------------------------ |
+ * | queued   | no      | no        | `#calls`, `#queue`    | sent; done if it fails or is cancelled before    |
+ * | sent     | no      | yes       | `#calls`, `#outgoing` | done; queued for a retry; given up               |
+ * | given up | yes     | yes       | `#outgoing`           | done, at its late result or the connection's end |
+ * | done     | yes     | no        |                       |                                                  |
  */
-import { reasonOf, restateAsUnknown } from '#core/api/messages.js';
+import { restateAsUnknown } from '#core/api/messages.js';
 import {
-  emptyRequest,
   hidesEarlierAttempt,
   needsLogin,
   Outcome,
@@ -22,11 +30,10 @@ import { OutgoingCalls } from '#core/envelope/outgoing-calls.js';
 import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 import { byArrival, PendingCall } from './pending-call.js';
 import { Dialer } from './dialer.js';
-import { Pings } from './pings.js';
+import { Failover, PING_ID } from './failover.js';
 import {
   backoffMs,
   describeGivingUp,
-  shouldFailOver,
   shouldRetry,
   shouldRetryWatch,
   shouldWaitForRoom,
@@ -51,25 +58,27 @@ import { WriteSession } from './write-session.js';
 const EXPIRY_SCAN_MS_MIN = 5;
 /** How long the server may take to close the session when all calls are done. */
 const CLOSE_TIMEOUT_MS = 1_000;
-/** While pings run, events are closer together than this. A longer gap means that the event loop was blocked. */
-const EVENT_GAP_MS_MAX = 250;
-/**
- * How much longer the client waits for the only peer that can deduplicate its writes.
- * This covers a slow election of etcd.
- */
-const BOUND_PEER_GRACE_MS = 5_000;
-/** The id of a ping on the connection. The ids of calls begin at 1. */
-const PING_ID = 0;
+
+const NO_ANSWER = 'the server did not answer';
+const MESSAGE_MISSING = 'a part of the answer is missing; try again';
 
 export { SESSION_RULES, type SessionRules } from './session-rules.js';
 export { ONCE, SESSION_DEFAULTS, type Settlement } from './session-types.js';
+
+type Phase =
+  | { readonly kind: 'open' }
+  /** The client refuses new calls, and waits until all earlier calls are settled. */
+  | { readonly kind: 'draining' }
+  /** The client has asked the server to close the session, and waits for the answer until `deadline`. */
+  | { readonly kind: 'closing'; readonly deadline: number }
+  | { readonly kind: 'closed' };
 
 export class ClientSession {
   readonly #config: SessionConfig;
   readonly #ports: SessionPorts;
   readonly #rules: SessionRules;
   readonly #dialer: Dialer;
-  readonly #pings = new Pings();
+  readonly #failover: Failover;
   /** The calls in flight. A settled call stays there until its answer arrives, because it still uses the limits. */
   readonly #outgoing = new OutgoingCalls<PendingCall>();
   readonly #writeSession: WriteSession;
@@ -81,37 +90,34 @@ export class ClientSession {
   /** No call times out before this. */
   #earliestDeadline = Infinity;
   #lastEventAt = 0;
-  /**
-   * The state is `draining` until all calls are settled, and then `closing` until the server has closed the session.
-   */
-  #state: 'open' | 'draining' | 'closing' | 'closed' = 'open';
-  #closeDeadline = Infinity;
-  /** The time since which the peer has been reporting that it has lost contact with the cluster, or null. */
-  #isolatedSince: number | null = null;
-  /**
-   * The failover that a reply has requested, or null. It happens after the rest of the reply's batch. If only this peer
-   * can deduplicate the writes in flight (`#isBoundToPeer`), the client sends no more calls, and waits for the answers
-   * to these writes until `dueAt`.
-   */
-  #pendingFailover: { readonly reason: string; readonly pauseMs: number; dueAt: number } | null =
-    null;
+  #phase: Phase = { kind: 'open' };
 
   constructor(config: SessionConfig, ports: SessionPorts, rules: SessionRules = SESSION_RULES) {
     this.#config = config;
     this.#ports = ports;
     this.#rules = rules;
     this.#dialer = new Dialer(config, ports);
+    this.#failover = new Failover(config, this.#dialer, this.#outgoing, this.#calls);
     this.#writeSession = new WriteSession(config.windowMax, config.sessionTimeoutMs, rules);
     this.#queue = new SendQueue(config, this.#outgoing, this.#writeSession);
   }
 
   /** Handles one event. `now` is the time in milliseconds, from any monotonic clock. */
   handle(event: SessionEvent, now: number): void {
-    if (this.#state === 'closed' && event.type !== 'calls') return;
-    // While the program blocks its event loop, no reply can be received. That time must not count against the peer.
-    this.#outgoing.quietSince += Math.max(0, now - this.#lastEventAt - EVENT_GAP_MS_MAX);
+    if (this.#phase.kind === 'closed' && event.type !== 'calls') return;
+    this.#failover.beforeEvent(now - this.#lastEventAt, now);
     this.#lastEventAt = now;
-    if (this.#outgoing.open.size === 0) this.#pings.restart(now);
+
+    this.#dispatch(event, now);
+
+    this.#failOverIfDue(now);
+    if (now >= this.#earliestDeadline) this.#expireCalls(now);
+    if (now >= this.#failover.replyDeadline()) this.#onReplyTimeout(now);
+    this.#advanceConnection(now);
+    this.#deliverSettlements();
+  }
+
+  #dispatch(event: SessionEvent, now: number): void {
     switch (event.type) {
       case 'tick':
         this.#checkPeer(now);
@@ -128,35 +134,27 @@ export class ClientSession {
       case 'taken':
         for (const callId of event.callIds) this.#onMessageTaken(callId);
         break;
-      case 'ask-progress': {
-        const attemptId = this.#calls.get(event.callId)?.attemptId ?? null;
-        // Granting 0 messages requests a progress message. A watch that is not in flight gets a message when it starts.
-        if (attemptId !== null) this.#outgoing.grant(attemptId, 0);
+      case 'ask-progress':
+        this.#askForProgress(event.callId);
         break;
-      }
-      case 'cancel': {
-        const call = this.#calls.get(event.callId);
-        if (call !== undefined) this.#giveUp(call, 'cancelled', 'the call was cancelled');
-        if (call?.attemptId === null) this.#queue.onCancelled(call);
+      case 'cancel':
+        this.#cancel(event.callId);
         break;
-      }
       case 'connected':
         this.#onConnected(event.welcome, now);
         break;
       case 'lost':
-        this.#onLost(event.reason, now, /* pauseMs */ 0, this.#isBoundToPeer());
+        this.#onLost(event.reason, now, /* pauseMs */ 0, this.#failover.isBoundToPeer());
         if (event.rejected && this.#config.endpoints === 1) this.#onRejected(event.reason);
         break;
       case 'replies':
         this.#receiveReplies(event.replies, now);
         break;
       case 'receiving':
-        this.#dialer.advanceHandshake(now);
-        this.#pings.restart(now);
-        this.#outgoing.quietSince = now;
+        this.#failover.onReceiving(now);
         break;
       case 'close':
-        if (this.#state === 'open') this.#state = 'draining';
+        if (this.#phase.kind === 'open') this.#phase = { kind: 'draining' };
         // Closing waits for all pending calls, but a watch would never end.
         this.#endWatches();
         break;
@@ -167,11 +165,6 @@ export class ClientSession {
         this.#abort();
         break;
     }
-    this.#failOverIfDue(now);
-    if (now >= this.#earliestDeadline) this.#expireCalls(now);
-    if (now >= this.#replyDeadline()) this.#onReplyTimeout(now);
-    this.#advanceConnection(now);
-    this.#deliverSettlements();
   }
 
   /** The state of the connection, as a sentence for an error message. */
@@ -181,13 +174,13 @@ export class ClientSession {
 
   /** Returns when the next `tick` is due at the latest, or Infinity if none is needed before the next event. */
   deadline(): number {
-    if (this.#state === 'closed') return Infinity;
+    if (this.#phase.kind === 'closed') return Infinity;
     return Math.min(
       this.#earliestDeadline,
       this.#connectionDueAt(),
-      this.#pingAt(),
-      this.#replyDeadline(),
-      this.#state === 'closing' ? this.#closeDeadline : Infinity,
+      this.#failover.pingAt(),
+      this.#failover.replyDeadline(),
+      this.#phase.kind === 'closing' ? this.#phase.deadline : Infinity,
     );
   }
 
@@ -205,7 +198,7 @@ export class ClientSession {
     const inFlight = this.#outgoing.open.values();
     this.#outgoing.checkInvariants();
     this.#queue.checkInvariants();
-    if (this.#state !== 'closed') this.#writeSession.checkInvariants(calls, inFlight);
+    if (this.#phase.kind !== 'closed') this.#writeSession.checkInvariants(calls, inFlight);
 
     const sent = inFlight.filter(({ purpose, isSettled }) => purpose === 'call' && !isSettled);
     const placed = sent.concat(this.#queue.pendingCalls);
@@ -215,12 +208,12 @@ export class ClientSession {
       checkEqual('a call knows its attempt', call.attemptId, id);
     for (const call of sent) if (!call.isWrite) call.checkCredit();
 
-    const isUnused = inFlight.length === 0 && this.#pendingFailover === null;
+    const isUnused = inFlight.length === 0 && this.#failover.pending === null;
     check('calls and failovers end with their connection', this.#dialer.phase === 'up' || isUnused);
-    if (this.#state !== 'open')
+    if (this.#phase.kind !== 'open')
       checkEqual(
         'a client drains until its last call ends',
-        this.#state === 'draining',
+        this.#phase.kind === 'draining',
         calls.length > 0,
       );
 
@@ -241,8 +234,8 @@ export class ClientSession {
   /** Returns when to continue dialling, to fail over, or to send. */
   #connectionDueAt(): number {
     if (this.#dialer.phase !== 'up') return this.#dialer.dueAt;
-    if (this.#pendingFailover !== null) return this.#pendingFailover.dueAt;
-    return this.#queue.nextSendAt(this.#lastEventAt, this.#state === 'open');
+    if (this.#failover.pending !== null) return this.#failover.pending.dueAt;
+    return this.#queue.nextSendAt(this.#lastEventAt, this.#phase.kind === 'open');
   }
 
   #addCall(request: NewCall, now: number): void {
@@ -250,7 +243,8 @@ export class ClientSession {
     const timeoutMs = request.timeoutMs > 0 ? request.timeoutMs : this.#config.timeoutMs;
     const deadline = isWatch ? Infinity : now + timeoutMs;
     const call = new PendingCall('call', this.#queue.nextOrder(), request, deadline);
-    if (this.#state !== 'open') {
+
+    if (this.#phase.kind !== 'open') {
       this.#fail(call, outcomeWithoutReply(call), 'closed', 'this client is closed; connect again');
     } else if (this.#calls.size >= this.#config.callsMax && !isRenewal(call)) {
       const text = `${this.#calls.size} calls are pending, the limit; await some first`;
@@ -258,9 +252,24 @@ export class ClientSession {
     } else {
       this.#calls.set(request.callId, call);
       this.#queue.add(call);
-      this.#limitFailoverDelay(call, now);
+      this.#failover.limitDelayFor(call, now);
       if (deadline < this.#earliestDeadline) this.#earliestDeadline = deadline;
     }
+  }
+
+  #askForProgress(callId: number): void {
+    const attemptId = this.#calls.get(callId)?.attemptId ?? null;
+    // Granting 0 messages requests a progress message. A watch that is not in flight gets a message when it starts.
+    if (attemptId !== null) this.#outgoing.grant(attemptId, 0);
+  }
+
+  #cancel(callId: number): void {
+    const call = this.#calls.get(callId);
+    if (call === undefined) return;
+
+    this.#giveUp(call, 'cancelled', 'the call was cancelled');
+    const wasQueued = call.attemptId === null;
+    if (wasQueued) this.#queue.onCancelled(call);
   }
 
   #endWatches(): void {
@@ -284,8 +293,7 @@ export class ClientSession {
   }
 
   #onConnected(welcome: Welcome, now: number): void {
-    this.#isolatedSince = null;
-    this.#pings.onConnected(this.#dialer.roundTripMs, now);
+    this.#failover.onConnected(now);
     this.#dialer.onConnected(welcome);
     this.#outgoing.connected(welcome);
     this.#writeSession.setIdleTimeout(welcome.sessionTimeoutMs);
@@ -293,15 +301,10 @@ export class ClientSession {
     this.#queue.requeueDue(Infinity);
   }
 
-  /** Whether writes are in flight that would have an unknown outcome at any other peer. */
-  #isBoundToPeer(): boolean {
-    if (!this.#dialer.peerHasLocalSessions) return false;
-    return this.#outgoing.open.values().some((call) => call.mayBeApplied);
-  }
-
   #onLost(reason: string, now: number, pauseMs: number, prefersSamePeer: boolean): void {
-    this.#pendingFailover = null;
+    this.#failover.onLost();
     this.#dialer.onLost(reason, now, pauseMs, prefersSamePeer);
+
     const retries: PendingCall[] = [];
     for (const call of this.#outgoing.takeAll().sort(byArrival)) {
       call.endAttempt(Outcome.unknown);
@@ -325,8 +328,8 @@ export class ClientSession {
   }
 
   #abort(): void {
-    if (this.#state === 'closed') return;
-    this.#state = 'draining';
+    if (this.#phase.kind === 'closed') return;
+    this.#phase = { kind: 'draining' };
     for (const call of this.#calls.values()) this.#giveUp(call, 'closed', 'the client was closed');
     this.#finishClosing();
   }
@@ -336,47 +339,28 @@ export class ClientSession {
     let hasQuorum = false;
     for (const reply of replies) {
       if (reply.id === PING_ID) {
-        this.#receivePong(reply, now);
+        this.#failover.onPong(reply, now);
         continue;
       }
       hasCallReply = true;
       hasQuorum ||= provesQuorum(this.#outgoing.open.get(reply.id), reply);
       this.#receiveReply(reply, now);
     }
-    if (hasCallReply) {
-      this.#outgoing.quietSince = now;
-      this.#dialer.onCallAnswered();
-    }
-    if (hasQuorum) this.#isolatedSince = null;
-    // A proxy without a majority still sends other replies. They must not postpone the next ping.
-    if (hasQuorum || (hasCallReply && this.#pings.isPending)) this.#pings.onReply(now);
-  }
 
-  #receivePong({ outcome, message }: Reply, now: number): void {
-    this.#pings.onReply(now);
-    // A peer answers a ping with "not done" if it has lost contact with the cluster.
-    this.#isolatedSince = outcome === Outcome.notDone ? (this.#isolatedSince ?? now) : null;
-    if (this.#isolatedSince === null) return;
-    if (now < this.#isolatedSince + BOUND_PEER_GRACE_MS && this.#isBoundToPeer()) return;
-    if (this.#dialer.tryLeaveIsolatedPeer(now))
-      this.#pendingFailover = { reason: message, pauseMs: 0, dueAt: now };
+    if (hasCallReply) this.#failover.onCallReplies(hasQuorum, now);
   }
 
   #receiveReply(reply: Reply, now: number): void {
     const call = this.#outgoing.open.get(reply.id);
     if (call === undefined) return;
+
+    // With `more`, the reply is a message of a long range or a watch. The session's own requests have no messages.
     if (reply.more) {
-      if (call.isSettled) {
-        // The caller has given up. The peer may ignore a cancellation before the call's first message, so the
-        // cancellation is sent now.
-        if (call.isWatch || !call.isServed) this.#outgoing.cancel(reply.id);
-        call.isServed = true;
-      } else if (call.purpose === 'call') {
-        // The session's own requests have no messages.
-        this.#receiveMessage(call, reply);
-      }
+      if (call.isSettled) this.#receiveUnwantedMessage(call, reply);
+      else if (call.purpose === 'call') this.#receiveMessage(call, reply);
       return;
     }
+
     this.#outgoing.end(reply.id, call);
     call.endAttempt(reply.outcome);
     switch (call.purpose) {
@@ -395,12 +379,27 @@ export class ClientSession {
     }
   }
 
+  /**
+   * Cancels a call that was given up, but still gets messages. The cancellation in `#giveUp` is not enough:
+   * 1. The caller cancels a long range before the first message of its attempt, so `isServed` is false.
+   * 2. The peer may ignore such an early cancellation, and begin to send.
+   * 3. A settled call grants no credit, so the range would stall at the peer. A second cancellation now ends it.
+   *
+   * A watch never ends by itself, so each of its messages repeats the cancellation.
+   */
+  #receiveUnwantedMessage(call: PendingCall, reply: Reply): void {
+    const isFirstMessage = !call.isServed;
+    if (call.isWatch || isFirstMessage) this.#outgoing.cancel(reply.id);
+    call.isServed = true;
+  }
+
   #receiveMessage(call: PendingCall, reply: Reply): void {
     if (!call.recordMessage(reply)) {
       this.#outgoing.cancel(reply.id);
       this.#fail(call, 'not-done', 'malformed', MESSAGE_MISSING);
       return;
     }
+
     this.#outgoing.received(call, reply);
     if (call.streams)
       this.#ports.message?.(call.callId, reply.number, reply.payload, reply.position);
@@ -408,8 +407,8 @@ export class ClientSession {
   }
 
   #receiveResult(call: PendingCall, reply: Reply, now: number): void {
-    const expired = reply.code === 'session-expired';
-    if (expired) this.#writeSession.forget(call.session);
+    if (reply.code === 'session-expired') this.#writeSession.forget(call.session);
+
     if (call.isSettled) {
       // This is a late answer to a call that was given up. If the outcome is definite, the server need not keep the
       // answer.
@@ -417,14 +416,20 @@ export class ClientSession {
       if (isOutcomeKnown) this.#writeSession.release(call, /* succeeded */ false);
     } else if (reply.outcome === Outcome.ok) {
       this.#succeed(call, reply);
-    } else if (
+    } else {
+      this.#retryOrFail(call, reply, now);
+    }
+  }
+
+  #retryOrFail(call: PendingCall, reply: Reply, now: number): void {
+    const isRetryable =
       shouldRetryWatch(call, reply) ||
-      (!call.isUnsafeToRetry && shouldRetry(reply, this.#dialer.peerIsNode))
-    ) {
+      (!call.isUnsafeToRetry && shouldRetry(reply, this.#dialer.peerIsNode));
+    if (isRetryable) {
       this.#scheduleRetry(call, reply, now);
     } else if (shouldWaitForRoom(call, reply) && this.#retryAt(call, now) < call.deadline) {
       this.#queue.waitForRoom(call, this.#retryAt(call, now));
-    } else if (expired && call.isWrite) {
+    } else if (reply.code === 'session-expired' && call.isWrite) {
       this.#onSessionExpired(call, reply);
     } else {
       this.#failWithReply(call, this.#classifyFailure(call, reply), reply);
@@ -437,6 +442,7 @@ export class ClientSession {
       this.#fail(call, 'not-done', 'malformed', MESSAGE_MISSING);
       return;
     }
+
     const { payload, servedBy, linearizable } = reply;
     this.#settle(call, {
       outcome: 'ok',
@@ -467,9 +473,12 @@ export class ClientSession {
   /** Settles a call without an answer: "unknown" for a write that was sent, else "not done". */
   #giveUp(call: PendingCall, code: string, reason: string): void {
     const outcome = outcomeWithoutReply(call);
-    // The server knows the timeout, so the server itself ends a waiting request at that time.
-    const isStillOpen = call.begun || code === 'cancelled';
-    if (isStillOpen && call.attemptId !== null) this.#outgoing.cancel(call.attemptId);
+
+    // The server knows the timeout, and itself ends a request that still waits then. It needs a cancellation only if
+    // the call has `begun` to receive messages, or if the caller cancels early.
+    const needsCancellation = call.begun || code === 'cancelled';
+    if (needsCancellation && call.attemptId !== null) this.#outgoing.cancel(call.attemptId);
+
     const status = code === 'closed' ? 'That needs a new client.' : this.#dialer.status;
     this.#fail(call, outcome, code, describeGivingUp(call, reason, status));
   }
@@ -498,78 +507,28 @@ export class ClientSession {
   /** Retries the call after a backoff, at another peer if that may help. */
   #scheduleRetry(call: PendingCall, reply: Reply, now: number): void {
     this.#queue.postpone(call, this.#retryAt(call, now));
-    this.#considerFailover(reply, now);
+    this.#failover.onRetryableFailure(reply, now);
   }
 
   #retryAt({ attempts }: PendingCall, now: number): number {
     return now + backoffMs(this.#config, attempts - 1);
   }
 
-  #considerFailover(reply: Reply, now: number): void {
-    if (this.#config.endpoints === 1 || !shouldFailOver(reply.code)) return;
-    const pauseMs = reply.code === 'stopping' ? 0 : this.#config.retryMsMin;
-    const earlier = this.#pendingFailover;
-    this.#pendingFailover = {
-      // Other calls quote this text, and their outcomes may differ.
-      reason: reasonOf(reply.message),
-      pauseMs,
-      dueAt: earlier?.dueAt ?? now + BOUND_PEER_GRACE_MS,
-    };
-    if (earlier === null)
-      for (const call of this.#calls.values()) this.#limitFailoverDelay(call, now);
-  }
-
-  /**
-   * Leaves half of a call's remaining time for the next peer. The call may be the keep-alive of a lease that would
-   * expire.
-   */
-  #limitFailoverDelay(call: PendingCall, now: number): void {
-    const failover = this.#pendingFailover;
-    if (failover === null || call.mayBeApplied) return;
-    failover.dueAt = Math.min(failover.dueAt, (now + call.deadline) / 2);
-  }
-
   #failOverIfDue(now: number): void {
-    const failover = this.#pendingFailover;
-    if (failover === null || (now < failover.dueAt && this.#isBoundToPeer())) return;
-    this.#pendingFailover = null;
-    if (this.#dialer.phase === 'up') this.#disconnect(failover.reason, now, failover.pauseMs);
-  }
-
-  /** Returns when to send or check a ping. It is Infinity if no call is open, or if there is no other peer. */
-  #pingAt(): number {
-    const { open, unanswered } = this.#outgoing;
-    return this.#config.endpoints > 1 && open.size > 0
-      ? this.#pings.dueAt(unanswered > 0)
-      : Infinity;
+    const due = this.#failover.takeIfDue(now);
+    if (due !== null && this.#dialer.phase === 'up') this.#disconnect(due.reason, now, due.pauseMs);
   }
 
   /** Fails over if a dial or ping has timed out. It runs only at a tick, when the sockets have just been read. */
   #checkPeer(now: number): void {
-    const hasTimedOut =
-      this.#dialer.phase === 'dialing'
-        ? this.#dialer.checkDialTimeout(now)
-        : this.#pingAt() < Infinity && this.#pings.checkTimeout(now);
-    if (hasTimedOut) this.#disconnect(NO_ANSWER, now, /* pauseMs */ 0, this.#isBoundToPeer());
-  }
-
-  #ping(now: number): void {
-    this.#pings.onPingSent(this.#outgoing.unansweredBytes, now);
-    this.#outgoing.batch.push(emptyRequest(PING_ID, RequestKind.ping));
+    const hasTimedOut = this.#failover.checkTimeout(now);
+    if (hasTimedOut)
+      this.#disconnect(NO_ANSWER, now, /* pauseMs */ 0, this.#failover.isBoundToPeer());
   }
 
   #disconnect(reason: string, now: number, pauseMs = 0, prefersSamePeer = false): void {
     this.#dialer.disconnect();
     this.#onLost(reason, now, pauseMs, prefersSamePeer);
-  }
-
-  /** Returns when to fail over from a peer that answers only pings; Infinity without calls or other peers. */
-  #replyDeadline(): number {
-    const { unanswered, quietSince } = this.#outgoing;
-    const { phase, replyTimeoutMs, peerHasLocalSessions } = this.#dialer;
-    const isWaiting = phase === 'up' && this.#config.endpoints > 1 && unanswered > 0;
-    const graceMs = peerHasLocalSessions ? BOUND_PEER_GRACE_MS : 0;
-    return isWaiting ? quietSince + replyTimeoutMs + graceMs : Infinity;
   }
 
   #onReplyTimeout(now: number): void {
@@ -589,7 +548,7 @@ export class ClientSession {
       this.#writeSession.onOpened(reply.session, opening);
     } else if (shouldRetry(reply, this.#dialer.peerIsNode) || shouldWaitForRoom(opening, reply)) {
       this.#writeSession.onOpenFailed(now + this.#config.retryMsMin);
-      this.#considerFailover(reply, now);
+      this.#failover.onRetryableFailure(reply, now);
     } else {
       this.#writeSession.onOpenFailed();
       for (const call of this.#queue.writes) {
@@ -615,16 +574,16 @@ export class ClientSession {
   #advanceConnection(now: number): void {
     const dialer = this.#dialer;
     if (this.#writeSession.mayHaveExpired(now)) this.#resetAfterIdle(now);
-    const needsConnection = this.#state === 'open' || this.#calls.size > 0;
+
+    const needsConnection = this.#phase.kind === 'open' || this.#calls.size > 0;
     if (dialer.phase === 'pausing' && needsConnection && now >= dialer.dueAt) dialer.dial(now);
     if (dialer.phase === 'idle' && this.#calls.size > 0) dialer.dial(now);
-    if (dialer.phase === 'up' && this.#pendingFailover === null)
-      this.#queue.send(now, this.#state === 'open');
-    if (this.#state === 'draining' && this.#calls.size === 0) this.#closeSession(now);
-    else if (this.#state === 'closing' && (dialer.phase !== 'up' || now >= this.#closeDeadline)) {
-      this.#finishClosing();
-    }
-    if (!this.#pings.isPending && now >= this.#pingAt()) this.#ping(now);
+
+    if (dialer.phase === 'up' && this.#failover.pending === null)
+      this.#queue.send(now, this.#phase.kind === 'open');
+    this.#advanceClosing(now);
+
+    this.#failover.pingIfDue(now);
     if (this.#outgoing.batch.length > 0) this.#ports.send(this.#outgoing.takeBatch());
   }
 
@@ -634,8 +593,18 @@ export class ClientSession {
       if (call.deadline > now) earliest = Math.min(earliest, call.deadline);
       else this.#giveUp(call, 'timeout', 'no answer came in time');
     }
+
     this.#queue.dropSettled();
     this.#earliestDeadline = Math.max(earliest, now + EXPIRY_SCAN_MS_MIN);
+  }
+
+  #advanceClosing(now: number): void {
+    const phase = this.#phase;
+    if (phase.kind === 'draining') {
+      if (this.#calls.size === 0) this.#closeSession(now);
+    } else if (phase.kind === 'closing') {
+      if (this.#dialer.phase !== 'up' || now >= phase.deadline) this.#finishClosing();
+    }
   }
 
   /** Closes the session, unless a write has an unknown outcome: the caller needs the session to retry that write. */
@@ -645,20 +614,17 @@ export class ClientSession {
       this.#finishClosing();
       return;
     }
-    this.#state = 'closing';
-    this.#closeDeadline = now + CLOSE_TIMEOUT_MS;
+
+    this.#phase = { kind: 'closing', deadline: now + CLOSE_TIMEOUT_MS };
     this.#queue.sendSessionRequest('close', id, now);
   }
 
   #finishClosing(): void {
-    if (this.#state === 'closed') return;
-    this.#state = 'closed';
+    if (this.#phase.kind === 'closed') return;
+    this.#phase = { kind: 'closed' };
     this.#dialer.close();
     this.#outgoing.takeAll();
     this.#deliverSettlements();
     this.#ports.closed();
   }
 }
-
-const NO_ANSWER = 'the server did not answer';
-const MESSAGE_MISSING = 'a part of the answer is missing; try again';

@@ -63,7 +63,7 @@ export const REST_EDITS: readonly Edit[] = [
   {
     name: 'a session never closes',
     file: 'services/client/session/session.ts',
-    right: "if (this.#state === 'open') this.#state = 'draining';",
+    right: "if (this.#phase.kind === 'open') this.#phase = { kind: 'draining' };",
     wrong: '',
     symptom: 'a session that was closed ends',
     course: CALM,

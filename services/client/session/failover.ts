@@ -1,0 +1,196 @@
+/**
+ * Decides when `ClientSession` leaves its peer. The session then hangs up and retries its calls, and `Dialer` chooses
+ * the endpoint. A client with only one endpoint sends no pings, and never fails over.
+ *
+ * Usually any peer can deduplicate a retried write. But a proxy in front of etcd has local sessions:
+ * 1. The client sends a write to proxy A.
+ * 2. etcd begins an election, and A answers another call with `no-leader`.
+ * 3. If the client moved to proxy B now, B would not know its session. The write's outcome would stay unknown.
+ *
+ * So while such a write is in flight, the client is *bound* to its peer, and gives it a grace (`BOUND_PEER_GRACE_MS`):
+ *
+ * | trigger                             | usually            | while bound                                      |
+ * | ----------------------------------- | ------------------ | ------------------------------------------------ |
+ * | a lost connection, or ping timeout  | dial the next peer | dial the same peer: only the link may be broken  |
+ * | a pong says "isolated"              | dial the next peer | stay until the isolation has lasted the grace    |
+ * | a reply says "no leader" or similar | dial the next peer | send no calls, and await the writes or the grace |
+ * | pongs arrive, but no replies        | dial the next peer | the same, after the grace: the link does work    |
+ */
+import { reasonOf } from '#core/api/messages.js';
+import type { IdMap } from '#core/collections/id-map.js';
+import { emptyRequest, Outcome, RequestKind, type Reply } from '#core/envelope/frames.js';
+import type { OutgoingCalls } from '#core/envelope/outgoing-calls.js';
+import type { Dialer } from './dialer.js';
+import type { PendingCall } from './pending-call.js';
+import { Pings } from './pings.js';
+import { shouldFailOver } from './retry-policy.js';
+import type { SessionConfig } from './session-types.js';
+
+/** While pings run, events are closer together than this. A longer gap means that the event loop was blocked. */
+const EVENT_GAP_MS_MAX = 250;
+/**
+ * How much longer the client waits for the only peer that can deduplicate its writes.
+ * This covers a slow election of etcd.
+ */
+const BOUND_PEER_GRACE_MS = 5_000;
+/** The id of a ping on the connection. The ids of calls begin at 1. */
+export const PING_ID = 0;
+
+/** A failover that a reply has requested. It waits at least for the rest of the reply's batch. */
+interface PendingFailover {
+  readonly reason: string;
+  /** The shortest pause before the next dial. */
+  readonly pauseMs: number;
+  /** A bound client waits for the answers to its writes until this time. */
+  dueAt: number;
+}
+
+export class Failover {
+  readonly #config: SessionConfig;
+  readonly #dialer: Dialer;
+  readonly #outgoing: OutgoingCalls<PendingCall>;
+  /** The session's unsettled calls. This class only reads them. */
+  readonly #calls: IdMap<PendingCall>;
+  readonly #pings = new Pings();
+  /** The time since which the peer has been reporting that it has lost contact with the cluster, or null. */
+  #isolatedSince: number | null = null;
+  #pending: PendingFailover | null = null;
+
+  constructor(
+    config: SessionConfig,
+    dialer: Dialer,
+    outgoing: OutgoingCalls<PendingCall>,
+    calls: IdMap<PendingCall>,
+  ) {
+    this.#config = config;
+    this.#dialer = dialer;
+    this.#outgoing = outgoing;
+    this.#calls = calls;
+  }
+
+  /** While a failover is pending, the session sends no more calls. */
+  get pending(): Readonly<PendingFailover> | null {
+    return this.#pending;
+  }
+
+  /** Whether writes are in flight that would have an unknown outcome at any other peer. */
+  isBoundToPeer(): boolean {
+    if (!this.#dialer.peerHasLocalSessions) return false;
+    return this.#outgoing.open.values().some((call) => call.mayBeApplied);
+  }
+
+  /** Runs before each event of the session. `gapMs` is the time since the previous event. */
+  beforeEvent(gapMs: number, now: number): void {
+    // While the program blocks its event loop, no reply can be received. That time must not count against the peer.
+    this.#outgoing.quietSince += Math.max(0, gapMs - EVENT_GAP_MS_MAX);
+    if (this.#outgoing.open.size === 0) this.#pings.restart(now);
+  }
+
+  onConnected(now: number): void {
+    this.#isolatedSince = null;
+    this.#pings.onConnected(this.#dialer.roundTripMs, now);
+  }
+
+  onLost(): void {
+    this.#pending = null;
+  }
+
+  /** Bytes arrive from the peer, so all timeouts start again. */
+  onReceiving(now: number): void {
+    this.#dialer.advanceHandshake(now);
+    this.#pings.restart(now);
+    this.#outgoing.quietSince = now;
+  }
+
+  /** Records a batch with replies to calls. `hasQuorum` says that one of them proves contact with a majority. */
+  onCallReplies(hasQuorum: boolean, now: number): void {
+    this.#outgoing.quietSince = now;
+    this.#dialer.onCallAnswered();
+
+    if (hasQuorum) this.#isolatedSince = null;
+    // A proxy without a majority still sends other replies. They must not postpone the next ping.
+    if (hasQuorum || this.#pings.isPending) this.#pings.onReply(now);
+  }
+
+  onPong({ outcome, message }: Reply, now: number): void {
+    this.#pings.onReply(now);
+
+    // A peer answers a ping with "not done" if it has lost contact with the cluster.
+    if (outcome !== Outcome.notDone) {
+      this.#isolatedSince = null;
+      return;
+    }
+
+    this.#isolatedSince ??= now;
+    const isInGrace = now < this.#isolatedSince + BOUND_PEER_GRACE_MS;
+    if (isInGrace && this.isBoundToPeer()) return;
+    if (this.#dialer.tryLeaveIsolatedPeer(now))
+      this.#pending = { reason: message, pauseMs: 0, dueAt: now };
+  }
+
+  /** Requests a failover if another peer may succeed where this one has failed. */
+  onRetryableFailure(reply: Reply, now: number): void {
+    if (this.#config.endpoints === 1 || !shouldFailOver(reply.code)) return;
+
+    const pauseMs = reply.code === 'stopping' ? 0 : this.#config.retryMsMin;
+    const earlier = this.#pending;
+    this.#pending = {
+      // Other calls quote this text, and their outcomes may differ.
+      reason: reasonOf(reply.message),
+      pauseMs,
+      dueAt: earlier?.dueAt ?? now + BOUND_PEER_GRACE_MS,
+    };
+
+    if (earlier === null) for (const call of this.#calls.values()) this.limitDelayFor(call, now);
+  }
+
+  /**
+   * Leaves half of a call's remaining time for the next peer. The call may be the keep-alive of a lease that would
+   * expire.
+   */
+  limitDelayFor(call: PendingCall, now: number): void {
+    const failover = this.#pending;
+    if (failover === null || call.mayBeApplied) return;
+    failover.dueAt = Math.min(failover.dueAt, (now + call.deadline) / 2);
+  }
+
+  /** Removes and returns the pending failover, unless it must still wait. */
+  takeIfDue(now: number): PendingFailover | null {
+    const failover = this.#pending;
+    if (failover === null) return null;
+    if (now < failover.dueAt && this.isBoundToPeer()) return null;
+
+    this.#pending = null;
+    return failover;
+  }
+
+  /** Returns when to send or check a ping. It is Infinity if no call is open, or if there is no other peer. */
+  pingAt(): number {
+    const { open, unanswered } = this.#outgoing;
+    return this.#config.endpoints > 1 && open.size > 0
+      ? this.#pings.dueAt(unanswered > 0)
+      : Infinity;
+  }
+
+  pingIfDue(now: number): void {
+    if (this.#pings.isPending || now < this.pingAt()) return;
+    this.#pings.onPingSent(this.#outgoing.unansweredBytes, now);
+    this.#outgoing.batch.push(emptyRequest(PING_ID, RequestKind.ping));
+  }
+
+  /** Advances the stopwatch of the dial or the ping, and returns whether it has timed out. */
+  checkTimeout(now: number): boolean {
+    if (this.#dialer.phase === 'dialing') return this.#dialer.checkDialTimeout(now);
+    return this.pingAt() < Infinity && this.#pings.checkTimeout(now);
+  }
+
+  /** Returns when to fail over from a peer that answers only pings; Infinity without calls or other peers. */
+  replyDeadline(): number {
+    const { unanswered, quietSince } = this.#outgoing;
+    const { phase, replyTimeoutMs, peerHasLocalSessions } = this.#dialer;
+    const isWaiting = phase === 'up' && this.#config.endpoints > 1 && unanswered > 0;
+    // This grace applies to each peer with local sessions, even if no write is in flight.
+    const graceMs = peerHasLocalSessions ? BOUND_PEER_GRACE_MS : 0;
+    return isWaiting ? quietSince + replyTimeoutMs + graceMs : Infinity;
+  }
+}

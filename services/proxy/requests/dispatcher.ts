@@ -4,6 +4,9 @@
  * A request goes to the node that write routing or read balancing picks. If they pick no node, the request waits in the
  * election queue. It returns to the queue if its node fails, or rejects it as "not the leader". It ends with the reply
  * of a node, or with a timeout. Times are milliseconds on the router's clock.
+ *
+ * `phaseOf` says where a request is. A request is *settled* when its client has the result, or has left. Its attempt
+ * may then still be open at a node, and the dispatcher drops the reply.
  */
 import { restateAsUnknown } from '#core/api/messages.js';
 import {
@@ -35,6 +38,26 @@ const SWEEP_INTERVAL_MS_MIN = 10;
 const SWEPT_REQUESTS_PER_MS_MAX = 200;
 /** A read request is copied if its receive buffer is larger than this, the size of one chunk from a socket. */
 const PINNED_BYTES_MAX = 64 * 1024;
+
+type Phase =
+  /** The request is in the election queue, or its reply waits for the leader (parallel-reads.ts). */
+  | 'in-proxy'
+  /** A node has the request, and has sent nothing in this attempt. */
+  | 'sent'
+  /** The node has sent the first message of a watch or a long range. */
+  | 'streaming';
+
+function phaseOf({ node, isServed }: PendingRequest): Phase {
+  if (node === null) return 'in-proxy';
+  return isServed ? 'streaming' : 'sent';
+}
+
+/** What one sweep for timeouts has found so far. */
+interface Sweep {
+  expiredCount: number;
+  /** The earliest expiry among the requests that stay. */
+  nextExpiry: number;
+}
 
 export class Dispatcher {
   /** The counts since the start, for the metrics. */
@@ -84,9 +107,11 @@ export class Dispatcher {
   receiveRequests(connection: RouterClient, requests: readonly Request[], now: number): void {
     const client = this.#clients.links.get(connection);
     if (client === undefined) return;
+
     for (const request of requests) {
       this.#work.received += 1;
       this.#work.bytes += request.payload.length;
+
       const { id, kind } = request;
       const type = classifyRequest(kind);
       if (type !== null) this.#acceptOrReject(this.#createPending(client, request, type, now), now);
@@ -99,6 +124,7 @@ export class Dispatcher {
   receiveReply(node: TrackedNode, reply: Reply, now: number): void {
     this.#work.received += 1;
     this.#work.bytes += reply.payload.length;
+
     const { calls } = node.requests;
     const pending = calls.open.get(reply.id);
     if (pending === undefined) {
@@ -111,6 +137,7 @@ export class Dispatcher {
       else calls.onLateResult(reply.id);
       return;
     }
+
     node.recordReply(pending.type === 'write' ? 'write' : 'read', now);
     if (reply.more) this.#receiveStreamMessage(node, pending, reply, now);
     else this.#receiveResult(node, pending, reply, now);
@@ -132,12 +159,14 @@ export class Dispatcher {
       if (!isSelected(pending)) continue;
       node.requests.withdraw(pending);
       if (pending.isSettled) continue;
+
       requests += 1;
       // The node may have applied the request without answering it.
       pending.mayHaveHappened = true;
       if (this.#mayRetry(pending)) this.#enqueue(pending, now);
       else this.#clients.settle(pending, replies.connectionLost(pending, node.id), now);
     }
+
     if (requests > 0) this.#report({ type: 'taken-back', node: node.id, requests, reason });
     return requests;
   }
@@ -148,13 +177,17 @@ export class Dispatcher {
    */
   processWaiting(now: number): boolean {
     for (const held of this.parallelReads.takeDecided(now)) this.#endParallelRead(held, now);
+
     const isStopping = this.#clients.refuses === 'everybody';
     const isRefusing = isStopping || this.twoClustersRefusal !== null;
     const hasMoreToReject = isRefusing && this.#rejectUnsent(now);
+
     for (const pending of this.monotonicReads.takeBackInOutage(now)) this.#enqueue(pending, now);
     if (now >= this.#sweepAt) this.#sweepTimeouts(now);
+
     const due = this.#clients.proxySession.takeDueRequest(isStopping, now);
     if (due !== null) this.#enqueue(this.#createPending(this.#sessionLink, due, 'write', now), now);
+
     return hasMoreToReject || (this.#duties.queue.length > 0 && this.#drainQueue(now));
   }
 
@@ -185,9 +218,11 @@ export class Dispatcher {
       this.#clients.reject(pending, refusal, now);
       return;
     }
+
     if (wouldPinBuffer(pending, node === null)) pending.detach();
     this.#clients.accept(pending);
-    if (node === null || !this.#trySend(pending, node, now)) this.#enqueue(pending, now);
+    const status = node === null ? 'must-wait' : this.#numberAndSend(pending, node, now);
+    if (status === 'must-wait') this.#enqueue(pending, now);
   }
 
   #findRefusal(pending: PendingRequest, mustWait: boolean, now: number): Reply | null {
@@ -221,14 +256,27 @@ export class Dispatcher {
     return node?.requests.hasRoomFor(pending) === true ? node : null;
   }
 
-  /** Sends a request, or fails it. Returns false if it must wait for a number in the proxy's session. */
-  #trySend(pending: PendingRequest, node: TrackedNode, now: number): boolean {
+  /** A write without a request id first needs a number in the proxy's session, which may not be open yet. */
+  #numberAndSend(
+    pending: PendingRequest,
+    node: TrackedNode,
+    now: number,
+  ): 'sent' | 'failed' | 'must-wait' {
     const step = this.#clients.proxySession.number(pending, now);
-    if (step.next === 'send') this.#send(pending, node, now);
-    else if (step.next === 'fail') this.#clients.settle(pending, step.reply, now);
-    else if (step.next === 'open')
-      this.#send(this.#createPending(this.#sessionLink, step.request, 'write', now), node, now);
-    return step.next === 'send' || step.next === 'fail';
+    if (step.next === 'send') {
+      this.#send(pending, node, now);
+      return 'sent';
+    }
+    if (step.next === 'fail') {
+      this.#clients.settle(pending, step.reply, now);
+      return 'failed';
+    }
+
+    if (step.next === 'open') {
+      const opening = this.#createPending(this.#sessionLink, step.request, 'write', now);
+      this.#send(opening, node, now);
+    }
+    return 'must-wait';
   }
 
   #send(pending: PendingRequest, node: TrackedNode, now: number): void {
@@ -236,6 +284,7 @@ export class Dispatcher {
     if (pending.attempts > 0) this.counters.resends += 1;
     this.#work.sent += 1;
     this.#work.bytes += pending.bytes;
+
     pending.ping = this.parallelReads.pingFor(pending, node, now);
     node.requests.add(pending, now, this.#rules.nextAttemptId);
   }
@@ -244,10 +293,13 @@ export class Dispatcher {
     this.#setExpiry(pending, this.#duties.queue.add(pending, now));
   }
 
+  /** Sends the queued requests that a node takes now. Returns true if it has stopped at the limit for one event. */
   #drainQueue(now: number): boolean {
     const { health, reads, queue } = this.#duties;
     // In a long outage, a watch with a minimum revision (above 0) may begin at any node, without a leader.
     const isOutage = health.isCutOff && reads.candidates('read').length === 0;
+
+    // The callback returns whether the request leaves the queue.
     return queue.drain((pending) => {
       const { losses, request } = pending;
       pending.skipsLeader = pending.isWatch && isOutage;
@@ -255,9 +307,12 @@ export class Dispatcher {
       if (losses !== null && mustWaitForMajority(losses, health.nodes)) return false;
       const node = this.#pickNode(pending);
       if (node === null) return false;
-      if (!exceedsLossLimit(pending)) return this.#trySend(pending, node, now);
-      this.#clients.settle(pending, replies.nodesFailed(pending), now);
-      return true;
+
+      if (exceedsLossLimit(pending)) {
+        this.#clients.settle(pending, replies.nodesFailed(pending), now);
+        return true;
+      }
+      return this.#numberAndSend(pending, node, now) !== 'must-wait';
     });
   }
 
@@ -273,19 +328,27 @@ export class Dispatcher {
 
   #cancel(client: ClientLink, requestId: number, now: number): void {
     const pending = client.calls.get(requestId);
+    if (pending === undefined) return;
     // A write in flight gets the reply of its node, which tells the client whether it has happened.
-    if (pending === undefined || (pending.node !== null && !isIdempotent(pending.request))) return;
+    if (phaseOf(pending) !== 'in-proxy' && !isIdempotent(pending.request)) return;
+
     this.#clients.settle(pending, replies.cancelled(pending), now);
     this.#abandon(pending);
   }
 
-  /** Frees the place of a request that is no longer wanted. A stream that has not begun ends at its first message. */
+  /** Frees the place of a request that is no longer wanted. */
   #abandon(pending: PendingRequest): void {
-    if (pending.node === null) this.#duties.queue.remove(pending);
-    else if (pending.isServed || mayWaitLong(pending.request)) pending.node.withdraw(pending);
-    // The read has left the fair queue. Without a cancellation, its client could fill the node's window with long
-    // ranges that wait at the node.
-    else if (pending.type === 'read') pending.node.calls.cancel(pending.id);
+    const phase = phaseOf(pending);
+    if (phase === 'in-proxy') {
+      this.#duties.queue.remove(pending);
+    } else if (phase === 'streaming' || mayWaitLong(pending.request)) {
+      pending.node?.withdraw(pending);
+    } else if (pending.type === 'read') {
+      // The read has left the fair queue. Without a cancellation, its client could fill the node's window with long
+      // ranges that wait at the node.
+      pending.node?.calls.cancel(pending.id);
+    }
+    // Any other request keeps its place at the node until its result or its first message arrives.
   }
 
   #receiveStreamMessage(
@@ -300,8 +363,10 @@ export class Dispatcher {
       if (!pending.isSettled) this.#enqueue(pending, now);
       return;
     }
+
     requests.calls.received(pending, reply);
     this.#clients.forwardMessage(pending, reply, now);
+
     const shortage = pending.isWatch ? this.#clients.reservePosition(pending) : null;
     if (shortage === null) return;
     requests.withdraw(pending);
@@ -326,19 +391,24 @@ export class Dispatcher {
     else this.#enqueue(pending, now);
   }
 
+  /** Gives the result of an attempt to the client, unless there is one of three reasons for a retry. */
   #settleOrRetry(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): void {
-    const { proxySession } = this.#clients;
-    if (
-      !this.monotonicReads.accept(pending, reply, now) ||
-      proxySession.tryRenumber(pending, reply)
-    ) {
+    // 1. A stale read has met a node that is behind. `accept` then turns it into a linearizable read.
+    const isRecentEnough = this.monotonicReads.accept(pending, reply, now);
+    if (!isRecentEnough) {
       this.#enqueue(pending, now);
       return;
     }
-    const isOk = reply.outcome === Outcome.ok;
-    if (isOk && pending.type === 'read' && !pending.isServed) {
-      node.timeout.recordReadLatency(now - pending.sentAt);
+
+    // 2. The proxy's session has expired. `tryRenumber` then prepares the write for the next session, if that is safe.
+    const needsNewSession = this.#clients.proxySession.tryRenumber(pending, reply);
+    if (needsNewSession) {
+      this.#enqueue(pending, now);
+      return;
     }
+
+    // 3. This node could not serve the request, for example because it is no longer the leader.
+    const isOk = reply.outcome === Outcome.ok;
     if (!isOk && replies.isRetriable(pending, reply, this.#duties.health.hasSuccessorFor(node))) {
       // The node gets no new requests until it reports its state again.
       node.isSuspected = true;
@@ -348,24 +418,42 @@ export class Dispatcher {
         return;
       }
     }
+
+    this.#countResult(node, pending, reply, now);
+    this.#clients.settle(pending, this.#toClientResult(pending, reply), now, node);
+  }
+
+  #countResult(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): void {
+    const isSuccessfulRead = reply.outcome === Outcome.ok && pending.type === 'read';
+    if (isSuccessfulRead && !pending.isServed) node.timeout.recordReadLatency(now - pending.sentAt);
+
     if (pending.request.kind === RequestKind.write) node.writes += 1;
     if (pending.type === 'write') node.leaderReplies += 1;
     else node.reads += 1;
+
     if (reply.evidence !== undefined) this.counters.parallelReads += 1;
-    else if (isOk && pending.type === 'read') this.counters.readIndexReads += 1;
+    else if (isSuccessfulRead) this.counters.readIndexReads += 1;
+  }
+
+  #toClientResult(pending: PendingRequest, reply: Reply): Reply {
     const result = copyWithId(reply, pending.request.id);
-    if (!isOk && this.#isOutcomeUnknown(pending, reply)) {
+    if (reply.outcome !== Outcome.ok && this.#isOutcomeUnknown(pending, reply)) {
       result.outcome = Outcome.unknown;
       result.message = restateAsUnknown(reply);
     }
-    this.#clients.settle(pending, result, now, node);
+    return result;
   }
 
   #mayRetry({ request, mayHaveHappened }: PendingRequest): boolean {
     return !mayHaveHappened || this.#rules.mayRetry(request.kind, request.session);
   }
 
-  /** A node's error describes only the last attempt. An earlier attempt may have been applied. */
+  /**
+   * A node's error describes only the last attempt, but the client needs the outcome of all attempts:
+   * 1. The leader commits a write, and crashes before it replies.
+   * 2. The retry fails at another node with the outcome "not done".
+   * 3. A client that got "not done" could send the write as a new request, and so apply it twice.
+   */
   #isOutcomeUnknown({ request, mayHaveHappened }: PendingRequest, reply: Reply): boolean {
     if (reply.outcome === Outcome.notDone) {
       return this.#rules.isUnknownAfterNotDone(request.kind, mayHaveHappened);
@@ -379,18 +467,20 @@ export class Dispatcher {
   #rejectUnsent(now: number): boolean {
     const limit = this.#config.queueRequestsAtOnce;
     let unsentCount = 0;
-    const unsent = this.#duties.queue.removeUnless(({ attempts }) => {
-      if (attempts > 0) return true;
-      unsentCount += 1;
-      return unsentCount > limit;
+    const rejected = this.#duties.queue.removeUnless(({ attempts }) => {
+      const wasSent = attempts > 0;
+      if (!wasSent) unsentCount += 1;
+      const isLeftForNextEvent = unsentCount > limit;
+      return wasSent || isLeftForNextEvent;
     });
+
     const refusal = this.twoClustersRefusal;
-    for (const pending of unsent) {
+    for (const pending of rejected) {
       const { id } = pending.request;
       const reply = refusal === null ? replies.stopping(id) : replies.twoClusters(id, refusal);
       this.#clients.settle(pending, reply, now);
     }
-    return unsent.length === limit;
+    return rejected.length === limit;
   }
 
   #setExpiry(pending: PendingRequest, time: number): void {
@@ -400,32 +490,41 @@ export class Dispatcher {
 
   /** Fails the requests that have timed out, up to the limit for one event. */
   #sweepTimeouts(now: number): void {
-    const limit = this.#config.queueRequestsAtOnce;
-    let nextExpiry = Infinity;
-    let expiredCount = 0;
-    const shouldStay = (pending: PendingRequest): boolean => {
-      if (pending.expiresAt <= now && this.#waitsForBusyNode(pending)) {
-        pending.expiresAt = Math.min(pending.deadline, now + this.#config.queueTimeoutMs);
-      }
-      const { expiresAt } = pending;
-      if (expiresAt <= now) {
-        expiredCount += 1;
-        if (expiredCount <= limit) return false;
-      }
-      if (expiresAt < nextExpiry) nextExpiry = expiresAt;
-      return true;
-    };
-    for (const pending of this.#duties.queue.removeUnless(shouldStay)) this.#timeOut(pending, now);
-    for (const { requests } of this.#duties.health.nodes) {
+    const { queue, health } = this.#duties;
+    const sweep: Sweep = { expiredCount: 0, nextExpiry: Infinity };
+
+    const expired = queue.removeUnless((each) => this.#sweepOne(each, sweep, now) === 'stays');
+    for (const pending of expired) this.#timeOut(pending, now);
+
+    for (const { requests } of health.nodes) {
       for (const [, pending] of requests.calls.open) {
-        if (shouldStay(pending)) continue;
+        if (this.#sweepOne(pending, sweep, now) === 'stays') continue;
         this.#timeOut(pending, now);
         requests.withdraw(pending);
       }
     }
-    const isDone = expiredCount <= limit;
-    const pauseMs = isDone ? this.#duties.queue.length / SWEPT_REQUESTS_PER_MS_MAX : 0;
-    this.#sweepAt = Math.max(nextExpiry, now + Math.max(SWEEP_INTERVAL_MS_MIN, pauseMs));
+
+    const isDone = sweep.expiredCount <= this.#config.queueRequestsAtOnce;
+    const pauseMs = isDone ? queue.length / SWEPT_REQUESTS_PER_MS_MAX : 0;
+    this.#sweepAt = Math.max(sweep.nextExpiry, now + Math.max(SWEEP_INTERVAL_MS_MIN, pauseMs));
+  }
+
+  /**
+   * Extends the time of a request that may wait longer, and records the request in `sweep`. Above the limit for one
+   * event, an expired request stays until the next sweep.
+   */
+  #sweepOne(pending: PendingRequest, sweep: Sweep, now: number): 'stays' | 'times-out' {
+    if (pending.expiresAt <= now && this.#waitsForBusyNode(pending)) {
+      pending.expiresAt = Math.min(pending.deadline, now + this.#config.queueTimeoutMs);
+    }
+
+    if (pending.expiresAt <= now) {
+      sweep.expiredCount += 1;
+      if (sweep.expiredCount <= this.#config.queueRequestsAtOnce) return 'times-out';
+    }
+
+    if (pending.expiresAt < sweep.nextExpiry) sweep.nextExpiry = pending.expiresAt;
+    return 'stays';
   }
 
   /** QUEUE_TIMEOUT is for outages. A request that only waits for its turn may use all of its own timeout. */

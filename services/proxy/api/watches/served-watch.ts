@@ -24,8 +24,6 @@ export class ServedWatch {
   readonly request: WatchCreateRequest;
   /** The newest revision when the watch was created. */
   readonly createdRevision: number;
-  /** The id of its call at the back end. It is null while the watch is paused for lack of memory. */
-  callId: number | null;
   /** A paused watch resumes with this part of its `Position`. It lets the back end notice a replaced cluster. */
   seen: { readonly seenRevision: number; readonly seenEpoch: number } | undefined;
   /** All events up to this revision have arrived. */
@@ -43,6 +41,7 @@ export class ServedWatch {
   readonly #bufferedUpdates: WatchUpdate[] = [];
   /** The buffered events, the oldest first. A large revision has several groups. */
   #buffered: EventGroup[] = [];
+  #callId: number | null;
   #gatheredBytes = 0;
 
   /** `onWritten` gets each received update when none of its events is buffered any more. */
@@ -54,13 +53,18 @@ export class ServedWatch {
     onWritten: (update: WatchUpdate) => void,
   ) {
     this.id = id;
-    this.callId = callId;
+    this.#callId = callId;
     this.request = request;
     // A start revision of 0 means "from now on".
     this.createdRevision =
       request.startRevision === 0 ? firstUpdate.revision : firstUpdate.newestRevision;
     this.revision = this.reportedRevision = firstUpdate.revision;
     this.#onWritten = onWritten;
+  }
+
+  /** The id of its call at the back end. It is null while the watch is paused for lack of memory. */
+  get callId(): number | null {
+    return this.#callId;
   }
 
   /** Whether the watch has reached its start revision and `createdRevision`, and has sent all complete revisions. */
@@ -119,6 +123,17 @@ export class ServedWatch {
     const last = isPast ? responses.pop() : undefined;
     if (last === undefined) return responses;
     return [...responses, { revision: lastRevision, events: last.events }];
+  }
+
+  /** Records that the call was cancelled, because the watch pauses or ends. */
+  forgetCall(): void {
+    this.#callId = null;
+  }
+
+  /** Ends a pause. The messages of the old call need no acknowledgement. */
+  resume(callId: number): void {
+    this.#callId = callId;
+    this.unacknowledged = 0;
   }
 
   /** Forgets the events of a revision that is not complete, because a new call sends that whole revision again. */

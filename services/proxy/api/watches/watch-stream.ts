@@ -4,6 +4,20 @@
  *
  * The stream answers the requests in order, assigns the watch ids, and slows the back end down for a slow client. A
  * watch's *position* names a revision that it has seen, so that the back end can detect a wiped or restored cluster.
+ *
+ * Events arrive in *updates*, the messages of the back end. They can wait in three places, in this order:
+ * 1. In the *backlog* (watch-backlog.ts), while the output is full.
+ * 2. In the *buffer* of their watch (served-watch.ts), until their revision is complete. The watch *holds* a complete
+ *    revision while it waits for the progress of other watches (watch-progress.ts), or while it *gathers* past
+ *    revisions into one response.
+ * 3. In the *output*, until the client reads them.
+ *
+ * A watch is in one of four states, and each state has its collection:
+ * - *creating* (`#creations`): it has a call, but the client has no response yet.
+ * - *running* (`#byCallId`): its call delivers updates.
+ * - *paused* (`#paused`): it has no call, because memory is short. It will run again with a new call.
+ * - *compacted* (`#compactedIds`): it has ended, and only its id is left.
+ *
  * Source: etcd's API guarantees, and server/etcdserver/api/v3rpc/watch.go.
  */
 import { WATCH_PARTS_MAX } from '#core/api/sizes.js';
@@ -93,6 +107,7 @@ export class WatchStream implements CallMachine {
   readonly #unanswered: UnansweredRequest[] = [];
   /** The unanswered creations, by the id of their call at the back end. */
   readonly #creations = new Map<number, Creation>();
+  /** The running and the paused watches, by the id that the client knows. */
   readonly #byWatchId = new Map<Int64, ServedWatch>();
   readonly #byCallId = new Map<number, ServedWatch>();
   /**
@@ -141,11 +156,14 @@ export class WatchStream implements CallMachine {
 
   handle(event: CallEvent, now: number): void {
     if (this.#isClosed) return;
+
     this.#dispatch(event, now);
     this.#answerRequests(now);
     if (now >= this.#resumeAt && !this.#responses.isFull) this.#resumePaused();
+
     this.#progress.step(now);
     if (this.#progress.hasStopped) this.#interrupt('the proxy stops, or reaches no node');
+
     if (!this.#responses.isFull) this.#backlog.releaseWritten();
     this.#backlog.reportSize();
   }
@@ -214,11 +232,13 @@ export class WatchStream implements CallMachine {
   #beginCreation(request: WatchCreateRequest): UnansweredRequest {
     if (request.startRevision < 0) return { kind: 'refuse', reason: REFUSALS.negativeRevision };
     const creation: Creation = { kind: 'create', request, events: [] };
+
     // A client that reconnects resumes after a revision that it has seen. If this proxy has seen that revision too, the
     // back end must have it, or else the cluster was replaced. Any other revision may simply be in the future.
     const seenRevision = request.startRevision - 1;
     const wasSeen = seenRevision > 0 && seenRevision <= this.#headers.highestRevisionEver;
     const position = wasSeen ? encode(Position, { seenRevision }) : undefined;
+
     this.#creations.set(this.#startCall(request, position), creation);
     return creation;
   }
@@ -227,10 +247,12 @@ export class WatchStream implements CallMachine {
   #startCall(request: WatchCreateRequest, position: Uint8Array | undefined): number {
     // The proxy handles ids, fragments and progress notifications itself.
     const createRequest = { ...request, watchId: 0, fragment: false, progressNotify: false };
-    this.#ports.watch(++this.#lastCallId, encode(WatchRequest, { createRequest }), position);
+    this.#lastCallId += 1;
+    this.#ports.watch(this.#lastCallId, encode(WatchRequest, { createRequest }), position);
     return this.#lastCallId;
   }
 
+  /** Answers the requests in order, up to the first creation that still waits for the back end. */
   #answerRequests(now: number): void {
     for (let [next] = this.#unanswered; next !== undefined; [next] = this.#unanswered) {
       if (next.kind === 'create' && next.events.length === 0) return;
@@ -245,6 +267,7 @@ export class WatchStream implements CallMachine {
   #answerCreation({ request, events }: Creation, now: number): void {
     const [first, ...later] = events as [BackendEvent, ...BackendEvent[]];
     this.#creations.delete(first.id);
+
     // A refusal by the back end takes priority, because etcd checks permissions before the range and the id.
     const isRefused = first.type === 'result' && !hasFailedWith(first.result, 'cluster-replaced');
     const refusal = isRefused ? readCancelReason(first.result) : this.#findRefusal(request);
@@ -253,6 +276,7 @@ export class WatchStream implements CallMachine {
       this.#responses.writeRefused(refusal);
       return;
     }
+
     // With the id 0, the client lets the server choose.
     const id = request.watchId === 0 ? this.#allocateWatchId() : request.watchId;
     // Only a replaced cluster gives a result here. The client sees a watch that is created and at once compacted.
@@ -263,12 +287,14 @@ export class WatchStream implements CallMachine {
       this.#reportCompacted(id, this.#compactRevisionFor(result), readCancelReason(result));
       return;
     }
+
     const firstUpdate = parseUpdate(first.payload);
     const watch = new ServedWatch(id, first.id, request, firstUpdate, this.#backlog.markWritten);
     this.#byWatchId.set(id, watch);
     this.#byCallId.set(first.id, watch);
     this.#responses.writeCreated(watch);
     this.#progress.add(watch, now);
+
     this.#ports.acknowledge(first.id);
     for (const event of later) this.#receiveFromBackend(event, now);
   }
@@ -298,31 +324,47 @@ export class WatchStream implements CallMachine {
   }
 
   #receiveFromBackend(event: BackendEvent, now: number): void {
-    const watch = this.#byCallId.get(event.id);
     if (event.type === 'result' && endsStream(event.result)) {
       this.#interrupt(readCancelReason(event.result));
-    } else if (watch === undefined) this.#creations.get(event.id)?.events.push(event);
-    else if (event.type === 'result') this.#receiveResult(watch, event.result, now);
-    else {
-      const update = this.#updates.read(event.payload, this.#backlog.updates);
-      // A revision that has begun may continue. Otherwise a busy watch of this stream could interrupt the revision
-      // again and again.
-      const countsAsFull = this.#responses.isFull && watch.bufferedBytes === 0;
-      if (this.#backlog.tryHold(update, countsAsFull))
-        this.#deliverOrBuffer({ watch, update, isResult: false }, now);
-      else this.#pause(watch, update, event.position ?? NO_BYTES, now);
+      return;
     }
+
+    const watch = this.#byCallId.get(event.id);
+    if (watch === undefined) {
+      // The call belongs to a creation, or else it was cancelled.
+      this.#creations.get(event.id)?.events.push(event);
+      return;
+    }
+
+    if (event.type === 'result') this.#receiveResult(watch, event.result, now);
+    else this.#receiveUpdate(watch, event.payload, event.position ?? NO_BYTES, now);
+  }
+
+  /**
+   * Takes an update, or pauses the watch if there is no memory for it. A full output lowers the memory limit, except
+   * for a watch with buffered events. Without this exception, a large revision might never arrive:
+   * 1. Watch A buffers the first half of the revision.
+   * 2. The busy watch B fills the output.
+   * 3. The second half exceeds the lower limit. So A pauses, and later begins again at step 1.
+   */
+  #receiveUpdate(watch: ServedWatch, payload: Uint8Array, position: Uint8Array, now: number): void {
+    const update = this.#updates.read(payload, this.#backlog.updates);
+    const hasLowerLimit = this.#responses.isFull && watch.bufferedBytes === 0;
+    const hasMemory = this.#backlog.tryHold(update, hasLowerLimit);
+
+    if (hasMemory) this.#deliverOrQueue({ watch, update, isResult: false }, now);
+    else this.#pause(watch, update, position, now);
   }
 
   #receiveResult(watch: ServedWatch, result: Result, now: number): void {
     if (hasLostLogin(result)) this.#interrupt(readCancelReason(result));
     else if (hasFailedWith(result, 'overloaded')) this.#resumeLater(watch, now + PAUSE_MS);
     else if (result.outcome === 'ok')
-      this.#deliverOrBuffer({ watch, update: parseUpdate(result.payload), isResult: true }, now);
+      this.#deliverOrQueue({ watch, update: parseUpdate(result.payload), isResult: true }, now);
     else this.#endWatch(watch, formatCancelReason(result), this.#compactRevisionFor(result));
   }
 
-  #deliverOrBuffer(delivery: Delivery, now: number): void {
+  #deliverOrQueue(delivery: Delivery, now: number): void {
     if (this.#responses.isFull) this.#backlog.add(delivery);
     else this.#deliver(delivery, now);
   }
@@ -332,12 +374,14 @@ export class WatchStream implements CallMachine {
     responses.isFull = false;
     this.#requestsWhileFull = 0;
     this.#backlog.releaseWritten();
+
     for (const delivery of this.#backlog.take(() => !responses.isFull))
       this.#deliver(delivery, now);
   }
 
   #deliver({ watch, update, isResult }: Delivery, now: number): void {
-    if (this.#byWatchId.get(watch.id) !== watch) {
+    const hasEnded = this.#byWatchId.get(watch.id) !== watch;
+    if (hasEnded) {
       this.#backlog.markWritten(update);
       return;
     }
@@ -345,17 +389,20 @@ export class WatchStream implements CallMachine {
       this.#endWatch(watch, update.cancelReason, update.compactRevision);
       return;
     }
+
     watch.unacknowledged += 1;
     this.#send(watch, watch.receive(update, this.#progress.limit));
     this.#progress.recordUpdate(watch, update, now);
-    // The watch is batching past events. Only a progress message tells the watch that no more past events will come.
+    // The watch is gathering past events. Only a progress message tells the watch that no more past events will come.
     if (watch.isGathering && watch.callId !== null) this.#ports.askProgress(watch.callId);
   }
 
   /** Writes the responses, and lets the back end send more, unless events wait for the progress of other watches. */
   #send(watch: ServedWatch, responses: readonly EventGroup[]): void {
     for (const response of responses) this.#responses.writeEvents(watch, response);
-    if (watch.callId === null || (watch.holdsEvents && !watch.isGathering)) return;
+
+    const waitsForOtherWatches = watch.holdsEvents && !watch.isGathering;
+    if (watch.callId === null || waitsForOtherWatches) return;
     for (; watch.unacknowledged > 0; watch.unacknowledged -= 1)
       this.#ports.acknowledge(watch.callId);
   }
@@ -369,11 +416,16 @@ export class WatchStream implements CallMachine {
   /**
    * Cancels the call of a watch for which there is no memory. Its events stay in the history of the back end, and the
    * client notices only a delay, as in etcd.
+   *
+   * The watch drops its incomplete revision, because two watches that each keep half a revision could block each other.
+   * But with a full output, that could lose events, so it is left to `#resumePaused`:
+   * 1. The watch buffers the first half of revision 7. The second half waits in the backlog.
+   * 2. Revision 8 gets no memory, so the watch pauses.
+   * 3. The client reads, and the second half completes revision 7. The first half must still be there.
    */
   #pause(watch: ServedWatch, refused: WatchUpdate, position: Uint8Array, now: number): void {
     this.#endCall(watch);
-    // Two watches that each keep half a revision could block each other. With a full output, the rest of the revision
-    // may be queued.
+
     if (!this.#responses.isFull) {
       this.#send(watch, watch.release(this.#progress.limit));
       if (watch.bufferedBytes + refused.memoryBytes > this.#backlog.bytesMax) {
@@ -382,10 +434,12 @@ export class WatchStream implements CallMachine {
       }
       watch.dropIncomplete();
     }
+
     const { seenRevision, seenEpoch } = decode(Position, position);
     watch.seen = { seenRevision, seenEpoch };
-    // The watch already waits until a long backlog is read. PAUSE_MS would limit a fast client to four backlogs a
-    // second.
+
+    // No watch resumes before the client has read the backlog, and with a long backlog that is delay enough. Otherwise
+    // even a fast client would get only one backlog of events per PAUSE_MS.
     const waitsForClient = this.#responses.isFull && this.#backlog.isLong;
     this.#resumeLater(watch, waitsForClient ? now : now + PAUSE_MS);
   }
@@ -396,19 +450,22 @@ export class WatchStream implements CallMachine {
     this.#resumeAt = Math.min(this.#resumeAt, earliestAt);
   }
 
+  /**
+   * Runs only while the output has room, so the backlog is empty. Each watch then has all events up to
+   * `watch.revision`, drops the later ones, and asks for the next revision. So no event is lost or repeated.
+   */
   #resumePaused(): void {
     this.#resumeAt = Infinity;
     for (const watch of this.#paused) {
       watch.dropIncomplete();
-      watch.unacknowledged = 0;
+
       // The watch resumes as after a failover. A new watch would not get the changes that were compacted during the
       // pause.
       const revision = watch.revision + 1;
-      watch.callId = this.#startCall(
-        { ...watch.request, startRevision: revision },
-        encode(Position, { revision, ...watch.seen }),
-      );
-      this.#byCallId.set(watch.callId, watch);
+      const position = encode(Position, { revision, ...watch.seen });
+      const callId = this.#startCall({ ...watch.request, startRevision: revision }, position);
+      watch.resume(callId);
+      this.#byCallId.set(callId, watch);
     }
     this.#paused.clear();
   }
@@ -443,7 +500,7 @@ export class WatchStream implements CallMachine {
     if (watch.callId === null) return;
     this.#byCallId.delete(watch.callId);
     this.#ports.cancel(watch.callId);
-    watch.callId = null;
+    watch.forgetCall();
   }
 
   /**

@@ -7,6 +7,15 @@
  * - It leaves its cluster only for a replacement, which has taken over one of its nodes. So a restart of its nodes
  *   does not hand the clients to another cluster.
  *
+ * A cluster has an *id*, which a restore changes, and an *origin*, a number that a wipe changes too (seen-clusters.ts).
+ * From the proxy's view, a cluster takes three steps:
+ * 1. It is the *candidate* while the proxy waits for the nodes that have not answered.
+ * 2. It is *served* when the proxy has chosen it. Without a leader, it answers only stale reads, and the proxy chooses
+ *    again with each state that a node reports.
+ * 3. It is the proxy's *own* cluster once it is served with a leader.
+ *
+ * At any step there can be a *conflict*: the nodes have the data of several clusters.
+ *
  * This class needs no timer, because each node reports its state ten times a second. Times are ms of one monotonic
  * clock.
  */
@@ -56,6 +65,23 @@ interface Connection {
   isRouted: boolean;
 }
 
+/** The last cluster that the proxy has served with a leader. The proxy remembers it also while no node answers. */
+interface OwnCluster {
+  readonly id: string;
+  readonly origin: number;
+  readonly fullId: string;
+  /** A cluster with another id can replace this cluster only if it has one of these nodes. */
+  readonly nodeIds: Set<number>;
+}
+
+/** The only cluster that the proxy could serve next. */
+interface Candidate {
+  /** Null if there is no such cluster, or if there are several. */
+  readonly id: string | null;
+  /** The end of the wait for the nodes that have not answered. */
+  waitsUntil: number;
+}
+
 export class ClusterIdentity {
   readonly revisions = new KnownRevisions();
   readonly #nodesToAsk: readonly number[];
@@ -63,10 +89,8 @@ export class ClusterIdentity {
   readonly #rules: IdentityRules;
   readonly #connections = new Map<number, Connection>();
   #id: string;
-  /** The last cluster that the proxy has served with a leader, and the nodes that this cluster had. */
-  #own: { id: string; origin: number; fullId: string; nodeIds: Set<number> } | null = null;
-  /** The only cluster that the proxy could serve next, and how long the proxy waits for other nodes. */
-  #candidate: { id: string | null; waitsUntil: number } = { id: null, waitsUntil: 0 };
+  #own: OwnCluster | null = null;
+  #candidate: Candidate = { id: null, waitsUntil: 0 };
   #conflictMessage: string | null = null;
   #leaderTerm = 0;
   #leadersSeen = 0;
@@ -140,11 +164,14 @@ export class ClusterIdentity {
   receiveState(node: number, state: NodeState, now: number): boolean {
     const connection = this.#connections.get(node);
     if (connection === undefined) return false;
+
+    // In the usual case, the node was in the own cluster and still is. Then there is nothing to choose.
     const origins = [connection.state?.origin, state.origin];
     const staysOwn = connection.isRouted && origins.every((each) => each === this.#own?.origin);
     connection.state = state;
     if (staysOwn) this.#passState(node, state);
     else this.#update(now, node);
+
     return connection.isRouted && this.#recordMembers(state);
   }
 
@@ -155,40 +182,67 @@ export class ClusterIdentity {
   #update(now: number, sender?: number): void {
     const clusters = groupByCluster(this.#listReports());
     const served = this.#chooseCluster(clusters, now);
-    this.#id = (served ?? this.#own ?? clusters[0])?.id ?? this.#id;
-    const isOurs = (state: NodeState): boolean => served?.nodes.includes(state) === true;
-    for (const [node, { state, isRouted }] of this.#connections) {
-      if (!isRouted || state === null || isOurs(state)) continue;
-      this.#forget(node, 'the nodes belong to several clusters');
-      this.#ports.reconnect(node);
-    }
-    const isLed = served !== undefined && hasLeader(served);
-    if (served !== undefined) this.#recordOwn(served, clusters);
-    for (const [node, connection] of this.#connections) {
-      const { welcome, state, isRouted } = connection;
-      if (state === null || !isOurs(state) || (isRouted && node !== sender)) continue;
-      // A new cluster gets its origin just after its first election. Wait for the origin, or clients would see `fullId`
-      // change.
-      if (state.leader !== 0 && !isLed) continue;
-      if (!isRouted) this.#ports.toRouter({ type: 'node-connected', node, welcome });
-      connection.isRouted = true;
-      this.#passState(node, state);
+    // While no cluster is served, the id of the own cluster stays. Without one, any real id is better than the
+    // placeholder.
+    const bestKnown = served ?? this.#own ?? clusters[0];
+    if (bestKnown !== undefined) this.#id = bestKnown.id;
+
+    this.#dropNodesOutside(served);
+    if (served !== undefined) {
+      if (!this.#isOwn(served) && hasLeader(served)) this.#adopt(served);
+      this.#recordOwnNodes(served, clusters);
+      this.#routeNodesOf(served, sender);
     }
     this.#reportConflict(served);
   }
 
-  /** Returns the cluster to serve now, if any. Without a leader, a cluster can still answer stale reads. */
+  #dropNodesOutside(served: SeenCluster | undefined): void {
+    for (const [node, { state, isRouted }] of this.#connections) {
+      if (!isRouted || state === null) continue;
+      if (served?.nodes.includes(state) === true) continue;
+
+      this.#forget(node, 'the nodes belong to several clusters');
+      this.#ports.reconnect(node);
+    }
+  }
+
+  #routeNodesOf(served: SeenCluster, sender: number | undefined): void {
+    for (const [node, connection] of this.#connections) {
+      const { welcome, state, isRouted } = connection;
+      if (state === null || !served.nodes.includes(state)) continue;
+
+      const isNewToRouter = !isRouted || node === sender;
+      // A new cluster gets its origin just after its first election, and `hasLeader` is false until then. Wait for the
+      // origin, or clients would see `fullId` change.
+      const waitsForOrigin = state.leader !== 0 && !hasLeader(served);
+      if (!isNewToRouter || waitsForOrigin) continue;
+
+      if (!isRouted) this.#ports.toRouter({ type: 'node-connected', node, welcome });
+      connection.isRouted = true;
+      this.#passState(node, state);
+    }
+  }
+
+  /** Returns the cluster to serve now, if any. */
   #chooseCluster(clusters: readonly SeenCluster[], now: number): SeenCluster | undefined {
     const own = clusters.find((cluster) => this.#isOwn(cluster));
     if (own !== undefined) return own;
-    const ranks = [clusters.filter(canLead), clusters.filter(hasData)];
-    const candidates = ranks.find(({ length }) => length > 0) ?? clusters;
+
+    const candidates = selectCandidates(clusters);
+    this.#updateCandidate(candidates, now);
+
+    const hasAskedAll = now >= this.#candidate.waitsUntil;
+    const chosen = this.#rules.chooseCluster(candidates, hasAskedAll);
+    return chosen !== undefined && this.#mayServe(chosen) ? chosen : undefined;
+  }
+
+  /** The wait begins again with each new candidate, and ends early when all nodes have answered. */
+  #updateCandidate(candidates: readonly SeenCluster[], now: number): void {
     const id = candidates.length === 1 ? (candidates[0]?.id ?? null) : null;
     if (id !== this.#candidate.id) this.#candidate = { id, waitsUntil: now + ASK_ALL_MS };
-    if (this.#nodesToAsk.every((node) => this.#connections.get(node)?.state))
-      this.#candidate.waitsUntil = now;
-    const chosen = this.#rules.chooseCluster(candidates, now >= this.#candidate.waitsUntil);
-    return chosen !== undefined && this.#mayServe(chosen) ? chosen : undefined;
+
+    const haveAllAnswered = this.#nodesToAsk.every((node) => this.#connections.get(node)?.state);
+    if (haveAllAnswered) this.#candidate.waitsUntil = now;
   }
 
   #isOwn({ id, origin }: SeenCluster): boolean {
@@ -202,17 +256,25 @@ export class ClusterIdentity {
     return cluster.nodes.some(({ nodeId }) => own.nodeIds.has(nodeId));
   }
 
-  /** A served cluster becomes the proxy's own when it has a leader. */
-  #recordOwn(served: SeenCluster, clusters: readonly SeenCluster[]): void {
-    const { id, origin } = served;
-    if (this.#own === null || !this.#isOwn(served)) {
-      if (!hasLeader(served)) return;
-      if (this.#own !== null) this.#ports.reportReplaced(origin);
-      this.#own = { id, origin, fullId: `${id}/${origin}`, nodeIds: new Set() };
-      this.#leaderTerm = 0;
-      this.revisions.reset();
-    }
-    // A node that leaves a cluster with a leader is a stray, and does not replace that cluster.
+  /** Makes this cluster the proxy's own. The terms and revisions of an earlier cluster mean nothing in it. */
+  #adopt({ id, origin }: SeenCluster): void {
+    if (this.#own !== null) this.#ports.reportReplaced(origin);
+    this.#own = { id, origin, fullId: `${id}/${origin}`, nodeIds: new Set() };
+    this.#leaderTerm = 0;
+    this.revisions.reset();
+  }
+
+  /**
+   * A node that leaves a cluster with a leader is a *stray*, and does not replace that cluster:
+   * 1. The proxy's own cluster A has the nodes 1, 2 and 3.
+   * 2. Node 3 is restored as cluster B, while 1 and 2 still have a leader. So 3 no longer counts as a node of A.
+   * 3. Nodes 1 and 2 restart, and only B answers. B has no node of A, so the proxy waits for A.
+   *
+   * If 1 and 2 are down in step 2, node 3 still counts. B is then a replacement, and the proxy serves it.
+   */
+  #recordOwnNodes(served: SeenCluster, clusters: readonly SeenCluster[]): void {
+    if (this.#own === null || !this.#isOwn(served)) return;
+
     const strays = hasLeader(served) ? clusters.filter((cluster) => cluster !== served) : [];
     for (const { nodeId } of strays.flatMap(({ nodes }) => nodes)) this.#own.nodeIds.delete(nodeId);
     for (const { nodeId } of served.nodes) this.#own.nodeIds.add(nodeId);
@@ -222,6 +284,7 @@ export class ClusterIdentity {
     const wasRouted = this.#connections.get(node)?.isRouted === true;
     this.#connections.delete(node);
     if (wasRouted) this.#ports.toRouter({ type: 'node-lost', node, reason });
+
     if (this.states.length > 0) return;
     // The nodes may return with older data, and so with lower revisions and indexes.
     this.revisions.reset();
@@ -244,6 +307,7 @@ export class ClusterIdentity {
     const text = `the nodes belong to different clusters, ${names}, and the proxy serves ${action}; to end one of the clusters, run: relevo doctor`;
     const message = conflict.length === 0 ? null : text;
     if (message === this.#conflictMessage) return;
+
     this.#conflictMessage = message;
     this.#ports.toRouter({ type: 'two-clusters', refusal: isRefusing ? message : null });
     this.#ports.reportConflict(message);
@@ -266,4 +330,13 @@ export class ClusterIdentity {
     this.#membersAppliedIndex = appliedIndex;
     return hasChanged;
   }
+}
+
+/** Prefers the clusters that can have a leader, and then those with data. */
+function selectCandidates(clusters: readonly SeenCluster[]): readonly SeenCluster[] {
+  const ableToLead = clusters.filter(canLead);
+  if (ableToLead.length > 0) return ableToLead;
+
+  const withData = clusters.filter(hasData);
+  return withData.length > 0 ? withData : clusters;
 }

@@ -1,7 +1,7 @@
 /**
  * The interface of the state machines that serve one call of etcd's API, such as a watch stream or a lock. A machine
  * stands between one client and the back end. It gets events and calls *ports* (output callbacks), so that the proxy's
- * process (../process/api/machines.ts) and the simulator can both run it. All messages are encoded.
+ * process (../process/api/running-call.ts) and the simulator can both run it. All messages are encoded.
  */
 import { ERRORS, type ErrorCode } from '#core/api/errors.js';
 import type { Method } from '#core/api/methods.js';

@@ -1,6 +1,6 @@
 /**
  * One call of etcd's API at a proxy: connects its machine to the client and to the router,
- * as services/proxy/process/api/machines.ts does.
+ * as services/proxy/process/api/running-call.ts does.
  */
 import { METHODS, type Method, type MethodName } from '#core/api/methods.js';
 import { NO_BYTES, type Caller, type Reply } from '#core/envelope/frames.js';

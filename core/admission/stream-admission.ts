@@ -5,11 +5,10 @@
  *
  * A request keeps its place in the fair queue until its first reply, also if its client has hung up. Credits,
  * cancellations and pings never wait. These control frames are counted: a client that sends more control frames than
- * its calls justify loses its connection.
+ * its calls justify loses its connection (control-frame-budget.ts).
  */
 import { check, checkEqual, sumOf } from '../invariants/checks.js';
 import { METHODS, methodWithNumber } from '../api/methods.js';
-import { TokenBucket } from '../collections/token-bucket.js';
 import {
   ANONYMOUS,
   awaitsReply,
@@ -23,6 +22,7 @@ import {
   type Request,
 } from '../envelope/frames.js';
 import { asAdmitted, laneOfKind, type Admission, type Admitted } from './admission.js';
+import { ControlFrameBudget } from './control-frame-budget.js';
 import { ABANDONED_REQUEST_MS, type Ticket } from './fair-queue.js';
 
 export interface StreamAdmissionPorts {
@@ -50,24 +50,31 @@ export interface StreamSender {
   readonly isProxy: boolean;
 }
 
-/** A call without any reply so far. Pings and the requests of a proxy have no ticket. */
+/** A call without any reply so far. Its first reply ends it, or makes it a *streaming* call if more will follow. */
 interface UnansweredCall extends Pick<Request, 'caller' | 'method'> {
+  /** Its place in the fair queue. */
   readonly ticket: Ticket | null;
   readonly bytes: number;
   /** A request that is cancelled while it waits is answered in its turn, so that cancellations can't flood. */
   isCancelled?: boolean;
 }
 
-/**
- * Each request and each message allows the client two control frames, a credit and a cancellation, even if they arrive
- * after the end of the call. Such frames are called explained.
- */
-const FRAMES_PER_MESSAGE = 2;
-/** Calls that have ended explain at most this many frames, so that a client cannot save up for a flood. */
-const SAVED_FRAMES_MAX = 32_768;
-/** The rate limit for frames that no call explains, such as pings. */
-const FRAME_BURST = 1_000;
-const FRAMES_PER_SECOND = 100;
+type UnansweredState =
+  /** A ping, or a request of a proxy. It is passed on at once, without a ticket. */
+  | 'bypassed-queue'
+  /** The request waits in the fair queue. The node or the router does not know it yet. */
+  | 'waiting'
+  /** The request has had its turn, and keeps its place in the fair queue. */
+  | 'in-progress';
+
+function stateOf({ ticket }: UnansweredCall): UnansweredState {
+  if (ticket === null) return 'bypassed-queue';
+  return ticket.isWaiting ? 'waiting' : 'in-progress';
+}
+
+/** Whether a frame is taken from the budget for control frames. */
+type FrameCost = 'free' | 'counted';
+
 /** The size of one chunk from a socket. */
 const PINNED_BYTES_MAX = 64 * 1024;
 /** The estimated memory of an unanswered request without its payload. */
@@ -86,9 +93,9 @@ export class StreamAdmission {
   readonly #unanswered = new Map<number, UnansweredCall>();
   /** The ids of the calls that have had a message, and no result yet. */
   readonly #streaming = new Set<number>();
-  readonly #unexplainedFrames: TokenBucket;
-  #explainedFrames = 0;
+  readonly #budget: ControlFrameBudget;
   #waitingCount = 0;
+  /** Whether the requests go to the share of the clients without a login (see `#takeTicket`). */
   #lacksLogin = false;
   /** While `closing`, the client is gone, but some of its requests are still in progress. */
   #state: 'open' | 'closing' | 'ended' = 'open';
@@ -99,7 +106,7 @@ export class StreamAdmission {
     this.#admission = admission;
     this.#sender = sender;
     this.#ports = ports;
-    this.#unexplainedFrames = new TokenBucket(FRAME_BURST, FRAMES_PER_SECOND, ports.now());
+    this.#budget = new ControlFrameBudget(ports);
   }
 
   get unansweredCount(): number {
@@ -116,21 +123,23 @@ export class StreamAdmission {
    * certainly an abuse.
    */
   get controlFramesMax(): number {
-    return this.#sender.isProxy
-      ? Infinity
-      : FRAME_BURST + this.#explainedFrames + this.#streaming.size;
+    return this.#sender.isProxy ? Infinity : this.#budget.framesMax + this.#streaming.size;
   }
 
   /** Takes the frames of one message. Their callers must be what the connection proves. */
   receive(frames: readonly Request[]): void {
-    let steered: Set<number> | undefined;
+    let idsWithFreeFrame: Set<number> | undefined;
     for (const frame of frames) {
-      const isUseful = awaitsReply(frame.kind)
-        ? this.#open(frame)
-        : this.#steer(frame, (steered ??= new Set()));
-      if (isUseful || this.#sender.isProxy) continue;
-      if (this.#explainedFrames > 0) this.#explainedFrames -= 1;
-      else if (!this.#unexplainedFrames.tryTake(this.#ports.now())) {
+      let cost: FrameCost;
+      if (awaitsReply(frame.kind)) {
+        cost = this.#openCall(frame);
+      } else {
+        idsWithFreeFrame ??= new Set();
+        cost = this.#handleControlFrame(frame, idsWithFreeFrame);
+      }
+
+      if (cost === 'free' || this.#sender.isProxy) continue;
+      if (!this.#budget.trySpend()) {
         this.#ports.onAbuse(ABUSE);
         return;
       }
@@ -145,8 +154,9 @@ export class StreamAdmission {
       if (call !== undefined) this.#markAnswered(id, call, reply);
       if (!more) this.#streaming.delete(id);
       else if (call !== undefined) this.#streaming.add(id);
-      if (more) this.#explainFrames();
+      if (more) this.#budget.earn(this.#openCallCount);
     }
+
     if (this.#state === 'closing' && this.#unanswered.size === 0)
       this.#ports.after(0, () => this.#end());
   }
@@ -160,14 +170,16 @@ export class StreamAdmission {
     const unsent = this.#batch.splice(0).filter(({ kind }) => awaitsReply(kind));
     const unsentIds = new Set(unsent.map(({ id }) => id));
     for (const [id, call] of this.#unanswered) {
-      const isInProgress = call.ticket?.isWaiting === false && !unsentIds.has(id);
+      const isInProgress = stateOf(call) === 'in-progress' && !unsentIds.has(id);
       if (isInProgress) this.#batch.push(emptyRequest(id, RequestKind.cancel));
       else this.#markAnswered(id, call);
     }
+
     if (this.#unanswered.size === 0) {
       this.#end();
       return;
     }
+
     this.#state = 'closing';
     this.#ports.after(ABANDONED_REQUEST_MS, () => this.#end());
     this.#flush();
@@ -211,60 +223,75 @@ export class StreamAdmission {
     this.#ports.onEnded();
   }
 
-  /** Opens a call, or refuses it. Returns false if the frame must be counted. */
-  #open(request: Request): boolean {
+  /** Opens a call, or refuses it. A refused request and a ping count as control frames. */
+  #openCall(request: Request): FrameCost {
     const { id, kind, payload, position } = request;
     if (this.#unanswered.has(id) || this.#streaming.has(id)) {
       const text = `request ${id} of this connection is still open; give each request a new id`;
       this.#ports.refuse(failure(id, Outcome.refused, 'invalid', text));
-      return false;
+      return 'counted';
     }
     if (!KINDS.has(kind)) {
       const text = `request kind ${kind} is unknown here; use a client of this version`;
       this.#ports.refuse(failure(id, Outcome.refused, 'unimplemented', text));
-      return false;
+      return 'counted';
     }
+
+    // A position has the same size limit as a payload. If it is too long, `measure` refuses it with the usual error.
     const isPositionTooLong = position !== undefined && position.length > this.#admission.bytesMax;
     const size = this.#admission.measure(pathOf(request), isPositionTooLong ? position : payload);
     if (typeof size !== 'number') {
       this.#ports.refuse(failure(id, Outcome.refused, size.code, size.message));
-      return false;
+      return 'counted';
     }
+
     if (kind === RequestKind.ping || this.#sender.isProxy) {
       this.#unanswered.set(id, WITHOUT_TICKET);
       this.#batch.push(request);
-    } else this.#enter(request, countedRequestBytes(request) + size - payload.length);
-    return kind !== RequestKind.ping;
+    } else {
+      const tokenAndPositionBytes = countedRequestBytes(request) - payload.length;
+      this.#enterQueue(request, size + tokenAndPositionBytes);
+    }
+    return kind === RequestKind.ping ? 'counted' : 'free';
   }
 
-  #enter(request: Request, size: number): void {
-    const { id, kind, method, caller = ANONYMOUS } = request;
-    // In another share, a write could overtake an earlier write that waits.
-    if (!this.hasWaiting) this.#lacksLogin = this.#admission.lacksLogin(caller);
-    const { connection } = this.#sender;
-    const ticket = this.#admission.enter(
-      laneOfKind(kind),
-      caller,
-      size,
-      connection,
-      this.#lacksLogin,
-    );
+  #enterQueue(request: Request, size: number): void {
+    const { id, method, caller = ANONYMOUS } = request;
+    const ticket = this.#takeTicket(request, size);
     const call = { ticket, caller, method, bytes: REQUEST_OVERHEAD_BYTES + size };
     this.#unanswered.set(id, call);
     this.unansweredBytes += call.bytes;
-    this.#explainFrames();
+    this.#budget.earn(this.#openCallCount);
+
     if (!ticket.isWaiting) {
       this.#batch.push(wouldPinMessage(request) ? copyRequest(request) : request);
       return;
     }
+
     this.#waitingCount += 1;
     // A closure here would keep the request, and so its whole message.
     ticket.onTurn = this.#takeTurn.bind(this, copyRequest(request), call, this.#ports.now());
   }
 
+  /**
+   * Each address has a *share* of the fair queue, but all addresses that lack a login have one share together. A stream
+   * changes its share only while none of its requests waits. Otherwise its writes could change their order:
+   * 1. The address lacks a login, so write A waits in the common share.
+   * 2. Another request of the address succeeds, so the address has its own share again.
+   * 3. Write B finds room in that share, and overtakes A.
+   */
+  #takeTicket({ kind, caller = ANONYMOUS }: Request, size: number): Ticket {
+    if (!this.hasWaiting) this.#lacksLogin = this.#admission.lacksLogin(caller);
+
+    const { connection } = this.#sender;
+    return this.#admission.enter(laneOfKind(kind), caller, size, connection, this.#lacksLogin);
+  }
+
+  /** Passes on a request whose wait has ended, with the rest of its timeout. */
   #takeTurn(request: Request, call: UnansweredCall, arrivedAt: number): void {
     const { id, timeoutMs } = request;
     this.#waitingCount -= 1;
+
     // A timeout of 0 stands for the default of the server.
     if (timeoutMs > 0) request.timeoutMs = Math.ceil(timeoutMs - (this.#ports.now() - arrivedAt));
     const hasTimedOut = timeoutMs > 0 && request.timeoutMs <= 0;
@@ -274,23 +301,25 @@ export class StreamAdmission {
       this.#ports.refuse(failure(id, Outcome.notDone, hasTimedOut ? 'timeout' : 'cancelled', text));
       return;
     }
-    if (this.#batch.push(request) === 1) this.#admission.queue.afterTurns(() => this.#flush());
+
+    this.#batch.push(request);
+    if (this.#batch.length === 1) this.#admission.queue.afterTurns(() => this.#flush());
   }
 
-  /**
-   * Handles a credit or a cancellation. Returns false if the frame must be counted. In each message, only the first
-   * such frame for each streaming call is free.
-   */
-  #steer(frame: Request, steered: Set<number>): boolean {
+  /** Handles a credit or a cancellation. In each message, only the first such frame for each streaming call is free. */
+  #handleControlFrame(frame: Request, idsWithFreeFrame: Set<number>): FrameCost {
     const { id, kind } = frame;
     const call = this.#unanswered.get(id);
     const isStreaming = this.#streaming.has(id);
-    if (call?.ticket?.isWaiting === true) {
+    if (call !== undefined && stateOf(call) === 'waiting') {
       if (kind === RequestKind.cancel) call.isCancelled = true;
-    } else if (isStreaming || call !== undefined) this.#batch.push(frame);
-    if (!isStreaming || steered.has(id)) return false;
-    steered.add(id);
-    return true;
+    } else if (isStreaming || call !== undefined) {
+      this.#batch.push(frame);
+    }
+
+    if (!isStreaming || idsWithFreeFrame.has(id)) return 'counted';
+    idsWithFreeFrame.add(id);
+    return 'free';
   }
 
   #flush(): void {
@@ -299,18 +328,17 @@ export class StreamAdmission {
     if (batch.length > 0) this.#ports.admit(asAdmitted(batch));
   }
 
-  #explainFrames(): void {
-    const openCount = this.#unanswered.size + this.#streaming.size;
-    if (this.#explainedFrames < SAVED_FRAMES_MAX + openCount * FRAMES_PER_MESSAGE)
-      this.#explainedFrames += FRAMES_PER_MESSAGE;
+  get #openCallCount(): number {
+    return this.#unanswered.size + this.#streaming.size;
   }
 
   #markAnswered(id: number, call: UnansweredCall, reply?: Reply): void {
     const { ticket, bytes, method, caller = ANONYMOUS } = call;
     this.#unanswered.delete(id);
     this.unansweredBytes -= bytes;
-    if (ticket?.isWaiting === true) this.#waitingCount -= 1;
+    if (stateOf(call) === 'waiting') this.#waitingCount -= 1;
     ticket?.leave();
+
     if (ticket === null || reply === undefined) return;
     if (reply.outcome === Outcome.ok) this.#admission.recordSuccess(caller, method);
     else this.#admission.recordFailure(caller, reply);

@@ -15,9 +15,11 @@ export const MEMORY_USES = [
   'connections',
   'calls',
   'requests',
+  // What a request keeps while it waits for its turn or its result. This is not the wait for memory.
   'waiting',
   'watches',
   'responses',
+  // Events that the proxy has read from etcd, and has not passed on yet.
   'prefetched',
 ] as const;
 export type MemoryUse = (typeof MEMORY_USES)[number];
@@ -51,6 +53,11 @@ export interface Reservation {
  * the pool.
  */
 const INPUT_FRACTION = 3 / 4;
+/**
+ * For each input use, an address may hold this multiple of the free input memory. With half of the pool, it leaves
+ * 3/4 - 1/2 = 1/4 free. So the factor 2 lets one address still reach half of an empty pool.
+ */
+const INPUT_SHARE_FACTOR = 2;
 const isInput = (use: MemoryUse): boolean =>
   use === 'waiting' || use === 'requests' || use === 'watches';
 /**
@@ -58,8 +65,10 @@ const isInput = (use: MemoryUse): boolean =>
  * same fraction.
  */
 const HEADROOM = 1 / 8;
-/** Freed memory is offered to this many queues, so that thousands of ending calls do not block the process. */
-const QUEUES_SCANNED_MAX = 64;
+/** `tick` evicts only if this fraction of the pool is held without a grant: twice the most room that it makes. */
+const UNGRANTED_FRACTION_MIN = 2 * HEADROOM;
+/** Freed memory is offered until this many queues do not fit, so that many ending calls do not block the process. */
+const REFUSALS_MAX = 64;
 
 /** The totals of one address. An account exists while the address holds memory or waits for memory. */
 class Account {
@@ -100,6 +109,22 @@ interface Entry {
   grantedBytes: number;
   waiter: { readonly bytes: number; readonly granted: () => void } | null;
   isReleased: boolean;
+}
+
+type EntryState =
+  /** The entry is empty, or has grown only by `resize`. Its bytes count for the pool, but not against the share. */
+  | 'reported'
+  /** The pool has granted its size. All its bytes count against the share, also after a `resize`. */
+  | 'granted'
+  /** It waits for a grant. It keeps its bytes, but they do not count against the share. */
+  | 'queued'
+  /** Its holder has released it, or the pool has evicted it. This state is final. */
+  | 'released';
+
+function stateOf({ isReleased, waiter, grantedBytes }: Entry): EntryState {
+  if (isReleased) return 'released';
+  if (waiter !== null) return 'queued';
+  return grantedBytes > 0 ? 'granted' : 'reported';
 }
 
 export class ClientMemory {
@@ -163,13 +188,19 @@ export class ClientMemory {
 
   /**
    * Call this method about once a second. It makes room if callers were refused because other holders have filled the
-   * pool without asking.
+   * pool without asking:
+   * 1. Many connections report 98 MB of a pool of 100 MB. The pool does not overflow, so it evicts none of them.
+   * 2. A request waits for 5 MB. It would wait for as long as the connections stay.
+   * 3. The next tick evicts down to 95 MB, and the request gets its memory.
    */
   tick(): void {
     this.#grantWaiting(Infinity);
+
     // If grants fill the pool, evictions would only hit the remaining small holders.
-    const isFullOfGrants = this.#bytes - this.#grantedBytes < 2 * this.bytesMax * HEADROOM;
-    const wantedBytes = isFullOfGrants ? 0 : this.#refusedBytes;
+    const ungrantedBytes = this.#bytes - this.#grantedBytes;
+    const hasLittleToEvict = ungrantedBytes < this.bytesMax * UNGRANTED_FRACTION_MIN;
+    const wantedBytes = hasLittleToEvict ? 0 : this.#refusedBytes;
+
     this.#tickCount += 1;
     this.#refusedBytes = 0;
     this.#evictDownTo(this.bytesMax - wantedBytes);
@@ -209,50 +240,76 @@ export class ClientMemory {
   };
 
   #tryGrant(entry: Entry, bytes: number): boolean {
-    const { address, use, grantedBytes } = entry;
-    const account = this.#accounts.get(address);
-    const [oldestWaiter = entry] = account?.queues[use] ?? [];
-    if (oldestWaiter !== entry && grantedBytes === 0) return false;
+    // Only an entry that already has a grant may overtake the waiters of its address and use.
+    const account = this.#accounts.get(entry.address);
+    const [oldestWaiter = entry] = account?.queues[entry.use] ?? [];
+    if (oldestWaiter !== entry && stateOf(entry) !== 'granted') return false;
+
+    if (!this.#fitsShare(entry, bytes, account)) {
+      this.#recordRefusal(entry.use, bytes - entry.bytes);
+      return false;
+    }
+
+    this.#dequeue(entry);
+    this.#record(entry, bytes, bytes);
+    return true;
+  }
+
+  /**
+   * The other grants of the address for this use must not exceed the memory that stays free. The new grant is not one
+   * of them, so a single grant may be larger than half of the pool. For responses in an empty pool of 100 MB:
+   * 1. Address A gets 40 MB. It has no other grant, and 60 MB stay free.
+   * 2. A does not get another 30 MB. It has 40 MB, and only 30 MB would stay free.
+   * 3. Address B gets these 30 MB, because it has no other grant.
+   */
+  #fitsShare(entry: Entry, bytes: number, account: Account | undefined): boolean {
+    const { use, grantedBytes } = entry;
+    const otherGrantsBytes = (account?.grantedBytes[use] ?? 0) - grantedBytes;
+
     const growth = bytes - entry.bytes;
     const freeBytes = this.bytesMax - this.#bytes - growth;
-    // The share limits what the address was granted before, so one grant may be larger.
-    const heldBytes = (account?.grantedBytes[use] ?? 0) - grantedBytes;
+    const fitsPool = bytes <= this.grantBytesMax && otherGrantsBytes <= freeBytes;
+    if (!isInput(use)) return fitsPool;
+
     const freeInputBytes = this.bytesMax * INPUT_FRACTION - this.#grantedInputBytes + grantedBytes;
-    const fits =
-      bytes <= this.grantBytesMax &&
-      heldBytes <= freeBytes &&
-      // With this factor, the watches or requests of one address still get half of an empty pool.
-      (!isInput(use) || heldBytes <= 2 * freeInputBytes);
-    if (fits) {
-      this.#dequeue(entry);
-      this.#record(entry, bytes, bytes);
-    } else {
-      if (growth <= this.bytesMax * HEADROOM)
-        this.#refusedBytes = Math.max(this.#refusedBytes, growth);
-      this.#refusedAtTick[use] = this.#tickCount;
-    }
-    return fits;
+    return fitsPool && otherGrantsBytes <= INPUT_SHARE_FACTOR * freeInputBytes;
+  }
+
+  /** Remembers the shortage for `tick` and `isShortOf`. */
+  #recordRefusal(use: MemoryUse, growth: number): void {
+    const fitsHeadroom = growth <= this.bytesMax * HEADROOM;
+    if (fitsHeadroom) this.#refusedBytes = Math.max(this.#refusedBytes, growth);
+    this.#refusedAtTick[use] = this.#tickCount;
   }
 
   #resize(entry: Entry, bytes: number): void {
     const isGrowth = bytes > entry.bytes;
     // The end of a wait frees nothing, and lets only the next waiter in the same queue continue.
-    const queuesMax = entry.bytes === 0 ? 1 : QUEUES_SCANNED_MAX;
+    const refusalsMax = entry.bytes === 0 ? 1 : REFUSALS_MAX;
     const ownQueue = this.#accounts.get(entry.address)?.queues[entry.use];
-    if (entry.isReleased) this.#dequeue(entry);
-    this.#record(entry, bytes, entry.grantedBytes > 0 ? bytes : 0);
+
+    const state = stateOf(entry);
+    if (state === 'released') this.#dequeue(entry);
+    this.#record(entry, bytes, state === 'granted' ? bytes : 0);
+
     if (isGrowth) this.#evictDownTo(this.bytesMax);
-    else this.#grantWaiting(queuesMax, ownQueue);
+    else this.#grantWaiting(refusalsMax, ownQueue);
   }
 
   #enqueue(entry: Entry, waiter: Entry['waiter']): void {
-    const hadGrant = entry.grantedBytes > 0;
+    const hadGrant = stateOf(entry) === 'granted';
     const account = this.#accountOf(entry);
     if (entry.waiter === null) account.waiterCount += 1;
     entry.waiter = waiter;
     this.#record(entry, entry.bytes, 0);
-    this.#queues.add((account.queues[entry.use] ??= new Set()).add(entry));
-    if (hadGrant) this.#grantWaiting(QUEUES_SCANNED_MAX);
+
+    const queue = account.queues[entry.use] ?? new Set();
+    account.queues[entry.use] = queue;
+    queue.add(entry);
+    this.#queues.add(queue);
+
+    // The entry's bytes no longer count against the share, so another waiter may fit now.
+    if (hadGrant) this.#grantWaiting(REFUSALS_MAX);
   }
 
   #dequeue(entry: Entry): void {
@@ -268,6 +325,7 @@ export class ClientMemory {
   #grantWaiting(refusalsMax: number, ownQueue?: Set<Entry>): void {
     // A callback may free memory. The loop below grants that memory too, because recursion could overflow the stack.
     if (this.#queues.size === 0 || this.#isGranting) return;
+
     this.#isGranting = true;
     try {
       for (let hasGranted = true; hasGranted;) {
@@ -288,6 +346,7 @@ export class ClientMemory {
     const [entry] = queue;
     const waiter = entry?.waiter;
     if (!waiter || !this.#tryGrant(entry, Math.max(entry.bytes, waiter.bytes))) return false;
+
     // Adding the queue again moves it behind all others.
     if (this.#queues.delete(queue)) this.#queues.add(queue);
     waiter.granted();
@@ -296,16 +355,18 @@ export class ClientMemory {
 
   #evictDownTo(bytesMax: number): void {
     if (this.#bytes <= bytesMax) return;
+
     while (this.#bytes > bytesMax) {
       const account = findLargest(this.#accounts.values(), (each) => each.evictableBytes);
       const victim = account && chooseVictim(account);
       if (victim === undefined) break;
+
       victim.isReleased = true;
       this.#dequeue(victim);
       this.#record(victim, 0, 0);
       victim.evict?.(this.shortageText);
     }
-    this.#grantWaiting(QUEUES_SCANNED_MAX);
+    this.#grantWaiting(REFUSALS_MAX);
   }
 
   /** This is the only place that changes a total. */
@@ -316,21 +377,27 @@ export class ClientMemory {
     const account = this.#accountOf(entry);
     entry.bytes = bytes;
     entry.grantedBytes = grantedBytes;
+
     this.#bytes += growth;
     this.#bytesByUse[use] = this.bytesOf(use) + growth;
     this.#grantedBytes += grantedGrowth;
     if (isInput(use)) this.#grantedInputBytes += grantedGrowth;
+
     account.bytes += growth;
     account.grantedBytes[use] = (account.grantedBytes[use] ?? 0) + grantedGrowth;
     if (evict !== undefined) account.evictableBytes += growth;
     if (evict !== undefined && bytes > 0) account.evictable.add(entry);
     else account.evictable.delete(entry);
+
     if (account.bytes === 0 && account.waiterCount === 0) this.#accounts.delete(address);
   }
 
   #accountOf({ address }: Entry): Account {
     let account = this.#accounts.get(address);
-    if (account === undefined) this.#accounts.set(address, (account = new Account()));
+    if (account === undefined) {
+      account = new Account();
+      this.#accounts.set(address, account);
+    }
     return account;
   }
 

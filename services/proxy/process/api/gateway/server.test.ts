@@ -73,6 +73,12 @@ test('a stream of lines that form no object is refused, and not parsed again wit
   expect(await answerTo(`${post('watch')}\r\n${'}\n'.repeat(100)}`)).toMatch(/^HTTP\/1.1 400/);
 });
 
+test('malformed JSON after the first request of a stream does not fail the call', async () => {
+  const text = `${post('watch')}\r\n{}\n{malformed}\n`;
+  const answer = await answerTo(text, () => Promise.resolve(new Uint8Array(0)));
+  expect(answer).toMatch(/^HTTP\/1.1 200/);
+});
+
 const PUT = 'POST /v3/kv/put HTTP/1.1\r\nhost: a\r\ncontent-length: 2\r\n\r\n{}';
 const bug: Handler = () => Promise.reject(new Error('a bug'));
 const unreadable: Handler = () => Promise.resolve(Uint8Array.of(0xff));

@@ -86,10 +86,10 @@ export class Writes {
   readonly #counters: ReplicaCounters;
   readonly #replies: Replies;
   readonly #windowBytes: number;
-  /** The request that has just left the throttle, and must not enter it again. */
-  #resumed: Request | null = null;
+  /** The request that has just left the throttle, and must not enter it again. See `#giveTurn`. */
+  #requestInTurn: Request | null = null;
   /** Whether the waiting requests need progress of the log, and not only time. */
-  #isBlocked = false;
+  #waitsForLog = false;
 
   constructor(config: ReplicaConfig, ports: Ports, counters: ReplicaCounters, replies: Replies) {
     const leaseMsMin = LEASE_ELECTION_TIMEOUTS_MIN * config.electionTimeoutMsMin;
@@ -99,6 +99,7 @@ export class Writes {
     this.#ports = ports;
     this.#counters = counters;
     this.#replies = replies;
+
     const proposals = new Proposals(ports, counters, replies);
     this.proposals = proposals;
     this.passwords = new PasswordChecks({ config, ports, replies, proposals });
@@ -122,7 +123,7 @@ export class Writes {
   /** When `resume` is due, in ms. */
   get deadline(): number {
     const { throttle } = this;
-    return Math.min(throttle.timeoutCheckAt, this.#isBlocked ? Infinity : throttle.nextTurnAt);
+    return Math.min(throttle.timeoutCheckAt, this.#waitsForLog ? Infinity : throttle.nextTurnAt);
   }
 
   /** Handles a write, a login, or a request about a session. This node must be the leader. */
@@ -130,7 +131,7 @@ export class Writes {
     if (!context.caughtUp && dependsOnLogins(request, context))
       this.#postpone(origin, request, now);
     else if (request.kind === RequestKind.write) this.#acceptWrite(origin, request, context, now);
-    else this.#acceptOther(origin, request, context, now);
+    else this.#acceptLoginOrSession(origin, request, context, now);
   }
 
   #acceptWrite(origin: Origin, request: Request, context: RequestContext, now: number): void {
@@ -146,8 +147,9 @@ export class Writes {
     context: RequestContext,
     now: number,
   ): void {
-    const write = this.#authorize(origin, request, operation, context, now);
+    const write = this.#admit(origin, request, operation, context, now);
     if (write === null) return;
+
     if (this.#mustWait(request, context)) {
       this.#counters.writesThrottled += 1;
       this.#postpone(origin, request, now);
@@ -166,17 +168,20 @@ export class Writes {
   ): void {
     const proposal = this.proposals.take(index);
     if (proposal === undefined || result === null) return;
+
     const { command, address } = proposal;
     try {
       if (command.kind === 'login') {
         this.passwords.answerLogin(proposal, command, result);
         return;
       }
+
       if (command.kind === 'close-session') duties?.sessions.remove(command.session);
+      const isRevoke = command.kind === 'write' && command.operation.kind === 'revoke';
       // A deduplicated revoke must keep the timer, because the lease id may have been granted again.
-      if (command.kind === 'write' && command.operation.kind === 'revoke' && !isRepeat) {
-        if (result.kind === 'revoke') duties?.leases.remove(command.operation.lease);
-      }
+      if (isRevoke && result.kind === 'revoke' && !isRepeat)
+        duties?.leases.remove(command.operation.lease);
+
       const refusal = result.kind === 'refused' ? result : null;
       if (refusal !== null) this.#replies.events.onFailedWrite('refused', proposal, refusal.code);
       if (command.kind === 'write') auditWrite(this.#ports, command, address, refusal, isRepeat);
@@ -200,6 +205,7 @@ export class Writes {
     const message = `${this.#config.name} is no longer the leader; send it again.`;
     for (const origin of this.#takeUnproposed())
       this.#replies.notDone(origin, 'not-leader', message);
+
     if ((this.#config.rules?.node ?? NODE_RULES).forgetsProposals()) {
       this.proposals.abandonInLog('this node lost the leadership meanwhile.');
     }
@@ -218,28 +224,54 @@ export class Writes {
    * those that have timed out. Call it after each event while requests wait.
    */
   resume(context: RequestContext, now: number, handle: (write: WaitingWrite) => void): void {
-    const { throttle } = this;
-    for (const { origin } of throttle.takeExpired(now)) {
-      const message = `${this.#config.name} slows writes down until its background work has caught up, and this request has timed out; write less, or use larger hosts.`;
-      this.#replies.notDone(origin, 'overloaded', message);
+    this.#rejectExpired(now);
+
+    if (!context.caughtUp) {
+      this.#waitsForLog = true;
+      this.throttle.pause(now);
+      return;
     }
-    this.#isBlocked = !context.caughtUp;
-    if (this.#isBlocked) throttle.pause(now);
-    for (let units = clientUnitsPerEvent(this.#config); units > 0 && context.caughtUp;) {
+
+    this.#waitsForLog = false;
+    let unitsLeft = clientUnitsPerEvent(this.#config);
+    while (unitsLeft > 0) {
       const isWindowFull = this.#isWindowFull(context);
-      const write = throttle.take(now, isWindowFull);
-      this.#isBlocked = isWindowFull && write === null;
-      if (write === null) break;
+      const write = this.throttle.take(now, isWindowFull);
+      if (write === null) {
+        this.#waitsForLog = isWindowFull;
+        return;
+      }
+
       const { connection, id } = write.origin;
-      units -= UNITS_PER_RESUMED_REQUEST + this.#replies.open.unitsOf(connection, id);
-      this.#resumed = write.request;
-      handle(write);
-      this.#resumed = null;
+      unitsLeft -= UNITS_PER_RESUMED_REQUEST + this.#replies.open.unitsOf(connection, id);
+      this.#giveTurn(write, handle);
     }
   }
 
-  /** Handles a login, or a request about a session. */
-  #acceptOther(origin: Origin, request: Request, context: RequestContext, now: number): void {
+  #rejectExpired(now: number): void {
+    for (const { origin } of this.throttle.takeExpired(now)) {
+      const message = `${this.#config.name} slows writes down until its background work has caught up, and this request has timed out; write less, or use larger hosts.`;
+      this.#replies.notDone(origin, 'overloaded', message);
+    }
+  }
+
+  /**
+   * `handle` routes the request like a new one, because the node's health or the user's permissions may have changed
+   * during the wait. So the request reaches `#mustWait` again, while the throttle may still be active. Without
+   * `#requestInTurn`, it would go back to the end of the queue.
+   */
+  #giveTurn(write: WaitingWrite, handle: (write: WaitingWrite) => void): void {
+    this.#requestInTurn = write.request;
+    handle(write);
+    this.#requestInTurn = null;
+  }
+
+  #acceptLoginOrSession(
+    origin: Origin,
+    request: Request,
+    context: RequestContext,
+    now: number,
+  ): void {
     const { auth } = context.store;
     switch (request.kind) {
       case RequestKind.login:
@@ -279,7 +311,12 @@ export class Writes {
     }
   }
 
-  /** A request whose password needs a hash passes here twice: before and after the hash is computed. */
+  /**
+   * A request whose password needs a hash passes here twice:
+   * 1. `passwords` has no hash for the request, and starts to compute it in the background.
+   * 2. When the hash is ready, `RequestHandler.onPasswordResult` routes the request again. Now `verifierOf` returns
+   *    the hash, and the write is proposed.
+   */
   #setPassword(
     origin: Origin,
     request: Request,
@@ -291,11 +328,13 @@ export class Writes {
       this.#propose(origin, request, change, context, now);
       return;
     }
+
     const { store } = context;
     const hash = this.passwords.verifierOf(request);
     const operation = { ...change, verifier: hash ?? change.verifier };
-    const write = this.#authorize(origin, request, operation, context, now);
+    const write = this.#admit(origin, request, operation, context, now);
     if (write === null) return;
+
     // The permissions are always checked early: the write may wait minutes for its hash, and block the session of a
     // proxy meanwhile.
     const refusal = store.authorizeWrite(write);
@@ -311,8 +350,9 @@ export class Writes {
     context: RequestContext,
     now: number,
   ): void {
-    const write = this.#authorize(origin, request, operation, context, now);
+    const write = this.#admit(origin, request, operation, context, now);
     if (write === null) return;
+
     this.memberChanges.add({
       origin,
       write: { ...write, operation },
@@ -323,10 +363,10 @@ export class Writes {
   }
 
   /**
-   * Returns the command for the log. If the caller may not use its session or these keys, this method answers the
-   * request, and returns null.
+   * The first step of each write: builds its command for the log, checks it, and renews its session. Returns the
+   * command, or null if this method has answered the request with a refusal.
    */
-  #authorize(
+  #admit(
     origin: Origin,
     request: Request,
     operation: WriteOperation,
@@ -339,29 +379,48 @@ export class Writes {
       this.#replies.refused(origin, { code: 'malformed', message });
       return null;
     }
+
     const { store } = context;
     const user = identifyUser(caller, store.auth, this.#ports);
     const write = createCommand(request, operation, user, this.#ports.wallClockMs?.());
-    let refusal =
+
+    const sessionRefusal =
       session === NO_SESSION ? null : checkSessionAccess(request, user, store, this.#ports);
-    if (refusal === null) this.#sessions.renew(session, context, now);
-    refusal ??= this.#checkEarly(origin, write, context);
-    if (refusal === null) return write;
-    this.#deny(origin, request, write, refusal);
-    return null;
+    if (sessionRefusal !== null) {
+      this.#deny(origin, request, write, sessionRefusal);
+      return null;
+    }
+    this.#sessions.renew(session, context, now);
+
+    const refusal =
+      checkLongRead(write, store) ?? this.#checkPermissionsEarly(origin, write, context);
+    if (refusal !== null) {
+      this.#deny(origin, request, write, refusal);
+      return null;
+    }
+    return write;
   }
 
   /**
-   * The store checks permissions when it applies the write, so this check only saves a log entry. The check is skipped
-   * while unapplied entries may change the permissions, or contain an earlier attempt of this write. But callers
-   * without a login must not fill the log.
+   * The store checks permissions when it applies the write, so this check only saves a log entry. It can be wrong while
+   * entries are unapplied. Such an entry may grant the permission, or be an earlier attempt of this write:
+   * 1. The first attempt is in the log, and the client loses its connection.
+   * 2. The client retries, with a token that is no longer valid.
+   * 3. The leader refuses the retry at once, so the client believes that nothing was written.
+   * 4. The first attempt is applied.
    */
-  #checkEarly(origin: Origin, write: Write, { store, unapplied }: RequestContext): Refused | null {
-    // The permissions come first, because the other refusal reveals that a range has many keys.
-    if (isLongRead(write.operation, store)) return store.authorizeWrite(write) ?? LONG_READ_REFUSAL;
+  #checkPermissionsEarly(
+    origin: Origin,
+    write: Write,
+    { store, unapplied }: RequestContext,
+  ): Refused | null {
+    if (unapplied === 0) return store.authorizeWrite(write);
+
+    // A busy leader always has unapplied entries, and callers without a login must not fill its log.
     const lacksLogin = store.auth.enabled && !isLoggedIn(write.user);
-    const isFinal = unapplied === 0 || (lacksLogin && !this.proposals.hasAttempt(origin));
-    return isFinal ? store.authorizeWrite(write) : null;
+    if (lacksLogin && !this.proposals.hasAttempt(origin)) return store.authorizeWrite(write);
+
+    return null;
   }
 
   #deny(origin: Origin, { caller }: Request, write: Write, refusal: Refused): void {
@@ -370,7 +429,8 @@ export class Writes {
   }
 
   #mustWait(request: Request, context: RequestContext): boolean {
-    return request !== this.#resumed && (this.throttle.isActive || this.#isWindowFull(context));
+    if (request === this.#requestInTurn) return false;
+    return this.throttle.isActive || this.#isWindowFull(context);
   }
 
   /**
@@ -414,7 +474,7 @@ export class Writes {
     this.proposals.checkInvariants(store.appliedIndex);
     this.passwords.checkInvariants(now);
     this.throttle.checkInvariants(now);
-    check('a write passes the throttle only in its turn', this.#resumed === null);
+    check('a write passes the throttle only in its turn', this.#requestInTurn === null);
     check('a node wakes for the timeouts of writes', this.deadline <= this.throttle.timeoutCheckAt);
 
     if (duties !== null) return;
@@ -449,10 +509,17 @@ function isOrdinaryWrite(operation: AnyOperation | Refused): operation is WriteO
   return operation.kind !== 'refused' && operation.kind !== 'change-member' && isWrite(operation);
 }
 
-/** In the log, a long read would delay the writes on all nodes, although it needs only the permission to read. */
-function isLongRead(operation: WriteOperation, store: Store): boolean {
-  if (operation.kind !== 'range' && operation.kind !== 'txn') return false;
-  return isReadOnly(operation) && store.isLong(operation);
+/**
+ * Returns a refusal if the write is only a long read, or else null. In the log, a long read would delay the writes on
+ * all nodes, although it needs only the permission to read.
+ */
+function checkLongRead(write: Write, store: Store): Refused | null {
+  const { operation } = write;
+  if (operation.kind !== 'range' && operation.kind !== 'txn') return null;
+  if (!isReadOnly(operation) || !store.isLong(operation)) return null;
+
+  // The permissions come first, because the other refusal reveals that a range has many keys.
+  return store.authorizeWrite(write) ?? LONG_READ_REFUSAL;
 }
 
 /** The log omits the sequence numbers of a write without a session. They are 0 here, as followers decode them. */

@@ -82,7 +82,7 @@ export const DECISION_EDITS: readonly Edit[] = [
   {
     name: 'a write does not renew its session',
     file: 'services/leader/writes.ts',
-    right: 'if (refusal === null) this.#sessions.renew(session, context, now);',
+    right: 'this.#sessions.renew(session, context, now);',
     wrong: '',
     symptom: 'a session expires only after',
     course: courseOf([], { sessionTimeoutMs: 1_000, thinkMs: 30 }),

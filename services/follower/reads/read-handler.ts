@@ -25,6 +25,7 @@ import {
   type Refused,
   type Store,
   type Txn,
+  type Watch,
   type AnyOperation,
 } from '#core/kv/index.js';
 import type { NodeId } from '#core/raft/index.js';
@@ -80,6 +81,7 @@ export class ReadHandler {
     this.#replies = replies;
     this.#rules = rules;
     this.#pending = new PendingReads(rules);
+
     const unread = (connection: ConnectionId): number => ports.network.unread(connection);
     this.#longRanges = new LongRanges(
       unread,
@@ -88,6 +90,7 @@ export class ReadHandler {
       config.partPauseMs,
       () => ports.wallClockMs?.(),
     );
+
     const bufferUsage = (connection: ConnectionId): number =>
       unread(connection) / replies.unreadBytesMax;
     this.watches = new Watches(bufferUsage, rules, config.watchUnits, config.heldMs);
@@ -120,29 +123,54 @@ export class ReadHandler {
     context: RequestContext,
     now: number,
   ): void {
-    const { store, failure } = context;
     const operation = resume(validateRequest(request, this.#config.limits), request.position);
     if (!isRead(operation)) {
       this.#replies.refused({ connection, id: request.id }, wrongKindRefusal(operation));
       return;
     }
+
     // A range that another node began continues when this node has its revision.
     const progress = operation.kind === 'range' ? operation.progress : undefined;
     const minRevision = Math.max(request.minRevision, progress?.revision ?? 0);
     const read = this.#createRead(connection, request, operation, now, linearizable, minRevision);
+    this.#startRead(read, request.takesEvidence === true, context, now);
+  }
+
+  /** Answers the read now, or lets it wait. `takesEvidence` says that the proxy asks the leader itself. */
+  #startRead(
+    read: WaitingRead,
+    takesEvidence: boolean,
+    context: RequestContext,
+    now: number,
+  ): void {
+    const { store, failure } = context;
     const hasRevision = this.#rules.hasRevision(read.minRevision, store.revision);
     // A login that this node does not know may be newer than the node's state, so even a stale read then asks the
     // leader.
     const isUserUnknown = this.#isUserUnknown(read, store);
-    const denial = linearizable || isUserUnknown ? null : this.#checkPermissions(read, store);
-    if (denial !== null) this.#refuse(read, denial, store);
-    else if (failure !== null && (isUserUnknown || !hasRevision)) {
+
+    // A read that asks the leader is checked later, against a newer state.
+    const denial = read.linearizable || isUserUnknown ? null : this.#checkPermissions(read, store);
+    if (denial !== null) {
+      this.#refuse(read, denial, store);
+      return;
+    }
+
+    // A failed node still serves stale reads, but would wait in vain for a login or a revision.
+    const needsNewerState = isUserUnknown || !hasRevision;
+    if (failure !== null && needsNewerState) {
       const message = `this node is at revision ${store.revision} and applies no more entries; ask another node.`;
       this.#replies.notDone(read, 'no-follower', message);
-    } else if (this.#rules.asksLeader(linearizable) || isUserUnknown) {
-      const isParallel = request.takesEvidence === true && hasRevision;
-      if (!isParallel || !this.#tryAnswerWithEvidence(read, context)) this.#pending.collect(read);
-    } else if (hasRevision) this.#dispatch(read, context, now);
+      return;
+    }
+
+    if (this.#rules.asksLeader(read.linearizable) || isUserUnknown) {
+      const isAnswered = takesEvidence && hasRevision && this.#tryAnswerWithEvidence(read, context);
+      if (!isAnswered) this.#pending.collect(read);
+      return;
+    }
+
+    if (hasRevision) this.#dispatch(read, context, now);
     else this.#awaitRevision(read);
   }
 
@@ -156,8 +184,10 @@ export class ReadHandler {
     if (role !== 'follower' || unapplied > 0 || completeness.reason !== null) return false;
     if (!isRange(read) || this.#isLong(read.operation, store)) return false;
     if (this.#checkPermissions(read, store) !== null) return false;
+
     const result = store.read(read.operation);
     if (result.kind !== 'range' || bytesOfPairs(result) > SMALL_BYTES_MAX) return false;
+
     this.#countServed(read);
     this.#replies.events.onParallelRead(read.operation, result, store);
     this.#replies.unconfirmedRead(read, read.operation, result, {
@@ -183,11 +213,7 @@ export class ReadHandler {
     this.#pending.collect(this.#createRead(connection, request, operation, now));
   }
 
-  /**
-   * Begins a watch, or resumes a watch that another node began. The watch waits like a linearizable read, so that it
-   * misses nothing that was acknowledged before, and does not begin on a node that has lost the leader. With
-   * `minRevision` it begins at once.
-   */
+  /** Begins a watch, or resumes a watch that another node began. With `minRevision`, it usually needs no leader. */
   watch(connection: ConnectionId, request: Request, context: RequestContext, now: number): void {
     const { store, completeness } = context;
     const operation = resume(validateRequest(request, this.#config.limits), request.position);
@@ -195,24 +221,57 @@ export class ReadHandler {
       this.#replies.refused({ connection, id: request.id }, wrongKindRefusal(operation));
       return;
     }
+
     // A node that is still catching up would send old changes as new ones, and check them against old permissions.
     const isComplete = completeness.reason === null && readableIndex(store) > 0;
-    const skipsLeader = request.minRevision > 0 && isComplete;
+    if (request.minRevision > 0 && isComplete)
+      this.#watchWithoutLeader(connection, request, operation, store, now);
+    else this.#watchAfterReadIndex(connection, request, operation, now);
+  }
+
+  /**
+   * The watch waits like a linearizable read. So it misses nothing that was acknowledged before, and does not begin on
+   * a node that has lost the leader.
+   */
+  #watchAfterReadIndex(
+    connection: ConnectionId,
+    request: Request,
+    watch: Watch,
+    now: number,
+  ): void {
+    const read = this.#createRead(connection, request, watch, now);
+    if (this.#rules.watchAsksLeader()) this.#pending.collect(read);
+    else this.#awaitRevision(read);
+  }
+
+  /**
+   * The watch waits only for `seen`, the newest revision that its client has seen:
+   * 1. The client sees revision 100 on another node, which then fails.
+   * 2. The watch resumes here, at revision 90. This node may lag, or the cluster may have been replaced.
+   * 3. Without the leader, this node can tell only at revision 100. Then `#dispatch` compares the histories.
+   */
+  #watchWithoutLeader(
+    connection: ConnectionId,
+    request: Request,
+    watch: Watch,
+    store: Store,
+    now: number,
+  ): void {
     const newestRevision = Math.max(store.revision, request.minRevision);
-    const from = operation.from ?? (skipsLeader ? startOf(newestRevision + 1) : null);
-    // `seen` is the newest revision that the client has seen. Without the leader, this node cannot tell its own lag
-    // from a replaced cluster, so it waits for that revision. A new watch (`seenEpoch` 0) does not wait, as in etcd,
-    // unless this node has had no leader since its start: its disk may be an older copy.
-    const skipsHistoryCheck =
-      skipsLeader && operation.seen?.seenEpoch === 0 && this.#counters.leadersSeen > 0;
-    const seen = skipsHistoryCheck ? undefined : operation.seen;
-    const minRevision = skipsLeader ? seen?.seenRevision : 0;
-    const watch = { ...operation, from, seen };
-    const read = this.#createRead(connection, request, watch, now, true, minRevision);
-    // A login or a grant may be newer than the state of this node. So a watch that must not wait asks the leader.
-    const mustNotWait =
-      read.minRevision > store.revision && this.#checkPermissions(read, store) !== null;
-    if (mustNotWait || (!skipsLeader && this.#rules.watchAsksLeader())) this.#pending.collect(read);
+    const from = watch.from ?? startOf(newestRevision + 1);
+
+    // A new watch does not wait, as in etcd, unless this node has had no leader since its start: its disk may be an
+    // older copy.
+    const isNewWatch = watch.seen?.seenEpoch === 0;
+    const hasHadLeader = this.#counters.leadersSeen > 0;
+    const seen = isNewWatch && hasHadLeader ? undefined : watch.seen;
+    const operation = { ...watch, from, seen };
+    const read = this.#createRead(connection, request, operation, now, true, seen?.seenRevision);
+
+    // Only a permitted caller may wait for a revision. But a node that is behind may lack the login or the grant, so it
+    // asks the leader before it refuses.
+    const isBehind = read.minRevision > store.revision;
+    if (isBehind && this.#checkPermissions(read, store) !== null) this.#pending.collect(read);
     else this.#awaitRevision(read);
   }
 
@@ -281,35 +340,54 @@ export class ReadHandler {
   /** Answers the reads that are ready, up to the work limit of one event. Returns true if more may be ready. */
   answer(context: AnswerContext, now: number): boolean {
     const { store } = context;
+    const hasMore = this.#answerReadyReads(context, now);
+    this.#sendDueParts(store, now);
+    this.#sendDueWatchMessages(store, now);
+    this.#scheduleRetry(now);
+    return hasMore;
+  }
+
+  /** Returns true if it has stopped at the work limit. */
+  #answerReadyReads(context: AnswerContext, now: number): boolean {
+    const { store } = context;
     const workLimit = store.workDone + this.#workPerEventMax;
     const applied = readableIndex(store);
-    let read = this.#pending.next(applied, store.revision);
-    while (read !== null) {
+
+    for (;;) {
+      const read = this.#pending.next(applied, store.revision);
+      if (read === null) return false;
+
       try {
-        const denial = this.#checkPermissions(read, store);
-        if (denial !== null) this.#refuse(read, denial, store);
-        // Some queries need no login. Their callers must not choose how long such a query waits.
-        else if (read.minRevision > store.revision && !this.#isUserUnknown(read, store))
-          this.#awaitRevision(read);
-        else this.#dispatch(read, context, now);
+        this.#continueRead(read, context, now);
       } catch (error) {
         this.#failUnexpectedly(read, error);
       }
-      if (store.workDone + this.#replies.units >= workLimit) break;
-      read = this.#pending.next(applied, store.revision);
-    }
-    if (read !== null) this.#pending.endTurn(read.caller.address);
-    this.#sendDueParts(store, now);
-    for (const message of this.watches.next(store, now)) {
-      try {
-        this.#sendWatchMessage(message, store);
-      } catch (error) {
-        for (const each of message.reads) this.#failUnexpectedly(each, error);
+
+      if (store.workDone + this.#replies.units >= workLimit) {
+        this.#pending.endTurn(read.caller.address);
+        return true;
       }
     }
+  }
+
+  /** Continues a read whose wait for the leader or for a revision has ended. */
+  #continueRead(read: WaitingRead, context: AnswerContext, now: number): void {
+    const { store } = context;
+    const denial = this.#checkPermissions(read, store);
+    if (denial !== null) {
+      this.#refuse(read, denial, store);
+      return;
+    }
+
+    // Some queries need no login. Their callers must not choose how long such a query waits.
+    const isBehind = read.minRevision > store.revision;
+    if (isBehind && !this.#isUserUnknown(read, store)) this.#awaitRevision(read);
+    else this.#dispatch(read, context, now);
+  }
+
+  #scheduleRetry(now: number): void {
     if (this.#postponed.length === 0) this.#retryAt = Infinity;
     else if (this.#retryAt === Infinity) this.#retryAt = now + RETRY_MS;
-    return read !== null;
   }
 
   /** Retries the postponed reads when their pause is over. */
@@ -363,35 +441,53 @@ export class ReadHandler {
 
   #answerQuery(read: WaitingRead, query: Query, context: AnswerContext, now: number): void {
     const { store, caughtUp, cluster } = context;
-    // undefined: the query needs no leader. null: the query needs the leader, and this node no longer leads.
-    const duties = needsLeader(query) ? context.duties : undefined;
-    if (duties === null) {
+    const isForLeader = needsLeader(query);
+    const duties = isForLeader ? context.duties : null;
+    if (isForLeader && duties === null) {
       const message = `${this.#config.name} is no longer the leader; send it again.`;
       this.#replies.notDone(read, 'not-leader', message);
       return;
     }
+
     const user = store.auth.enabled ? findUser(read.caller, store.auth, this.#ports) : undefined;
     const deadlines = duties?.leaseDeadlines(this.#rules.mayRenewLease, now) ?? null;
     const wallClockMs = this.#ports.wallClockMs?.();
     const audit = (): void => this.#audit(read, null, store);
-    // An entry of an earlier term that a new leader has not applied yet may end a lease. null means "retry later".
-    const answer =
-      duties && !caughtUp
-        ? null
-        : store.answer(query, { user, deadlines, cluster, audit, wallClockMs });
-    if (answer === null) {
+
+    // An entry of an earlier term that a new leader has not applied yet may end a lease.
+    if (isForLeader && !caughtUp) {
       this.#postponed.push(read);
-    } else if ('kind' in answer) this.#refuse(read, answer, store);
-    // Thousands of large answers would cost a proxy its connection. The caller asks again.
-    else if (answer.length > SMALL_BYTES_MAX && this.#replies.isSlowReader(read))
+      return;
+    }
+
+    const answer = store.answer(query, { user, deadlines, cluster, audit, wallClockMs });
+    if (answer === null) {
+      // The store cannot answer yet.
+      this.#postponed.push(read);
+    } else if ('kind' in answer) {
+      this.#refuse(read, answer, store);
+    } else if (answer.length > SMALL_BYTES_MAX && this.#replies.isSlowReader(read)) {
+      // Thousands of large answers would cost a proxy its connection. The caller asks again.
       this.#replies.overloaded(read);
-    else this.#replies.response(read, answer, read.linearizable);
+    } else {
+      this.#replies.response(read, answer, read.linearizable);
+    }
   }
 
   #beginWatch(read: WatchRead, store: Store, now: number): void {
     if (this.#replies.open.isCancelled(read)) this.#replies.cancelled(read);
     else
       this.#replies.watchMessage(this.watches.add(read, store, now), seenAt(store, store.revision));
+  }
+
+  #sendDueWatchMessages(store: Store, now: number): void {
+    for (const message of this.watches.next(store, now)) {
+      try {
+        this.#sendWatchMessage(message, store);
+      } catch (error) {
+        for (const read of message.reads) this.#failUnexpectedly(read, error);
+      }
+    }
   }
 
   /** Checks the permissions again, because they may have been revoked. All watches of a message have the same user. */
@@ -402,6 +498,7 @@ export class ReadHandler {
       this.#replies.watchMessage(message, seenAt(store, store.revision));
       return;
     }
+
     for (const read of message.reads) {
       this.watches.cancel(read.connection, read.id);
       this.#refuse(read, denial, store);
@@ -435,7 +532,10 @@ export class ReadHandler {
     const { store } = context;
     if (isFromOtherHistory(store, operation)) {
       this.#replies.refused(read, { code: 'cluster-replaced', message: CLUSTER_REPLACED });
-    } else if (isRange(read)) this.#answerRange(read, store);
+      return;
+    }
+
+    if (isRange(read)) this.#answerRange(read, store);
     else if (operation.kind === 'save-snapshot') this.#beginSnapshot({ ...read, operation }, store);
     else if (isWatch(read)) this.#beginWatch(read, store, now);
     else if (isQuery(operation)) this.#answerQuery(read, operation, context, now);
@@ -453,12 +553,13 @@ export class ReadHandler {
   #answerRange(read: LongRead & { readonly operation: Range }, store: Store): void {
     if (this.#isLong(read.operation, store)) {
       this.#queueLongRead(read, store);
-    } else {
-      const result = store.read(read.operation);
-      if (result.kind === 'range' && this.#needsRangeQueue(read, result))
-        this.#queueLongRead(read, store);
-      else this.#reply(read, read.operation, result, store);
+      return;
     }
+
+    const result = store.read(read.operation);
+    if (result.kind === 'range' && this.#needsRangeQueue(read, result))
+      this.#queueLongRead(read, store);
+    else this.#reply(read, read.operation, result, store);
   }
 
   #isLong(range: Range, store: Store): boolean {
@@ -513,7 +614,10 @@ export class ReadHandler {
         if (denial !== null) {
           this.#longRanges.cancel(read.connection, read.id);
           this.#refuse(read, denial, store);
-        } else if (result.kind === 'refused') this.#replies.refused(read, result);
+          continue;
+        }
+
+        if (result.kind === 'refused') this.#replies.refused(read, result);
         else if (result.kind === 'crash') this.#replies.crashed(read, result.error);
         else if (result.kind === 'database-part') this.#replies.databasePart(read, result, part);
         else if (result.kind === 'txn-part')

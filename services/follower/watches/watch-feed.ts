@@ -70,6 +70,12 @@ export interface Waiting {
   readonly next: HistoryPosition;
 }
 
+/**
+ * A topic is in one of three phases:
+ * - idle: it has no message. Only now can `add` put a further watch into it.
+ * - sending: from `#startSending` to `#finishSending`, its watches get one message. That may take several events.
+ * - ending: it is sending, with `isCompacted`. `Watches` removes each watch that has got this last message.
+ */
 interface Topic {
   readonly kind: 'served';
   readonly feed: WatchFeed;
@@ -81,13 +87,19 @@ interface Topic {
   readonly watches: Set<OpenWatch>;
   /** The changes of the message that is being sent. */
   changes: Change[];
-  /** The watches that have not received this message yet, or null if no message is being sent. */
+  /** The watches that have not received this message yet, or null while the topic is idle. */
   remainingRecipients: Iterator<OpenWatch> | null;
   /** The revision up to which the watches have received everything. */
   sentRevision: number;
   /** Whether the next change is compacted, so that the watches must end. */
   isCompacted: boolean;
 }
+
+/**
+ * Decides whether a watch gets a message now. If not, it must `delete` the watch from the feed, and the watch later
+ * continues from `next`. That is safe during the sending, because the iterator of a `Set` allows deletions.
+ */
+type TrySend = (watch: OpenWatch, next: HistoryPosition) => boolean;
 
 export class WatchFeed {
   #position: HistoryPosition;
@@ -107,8 +119,12 @@ export class WatchFeed {
   /** The topics that have a message to send. The last one is next. */
   #sendQueue: Topic[] = [];
   /**
-   * Topics that have received only a part of a revision, with that revision. Their clients wait for the rest of that
-   * revision.
+   * Topics that have received only a part of a revision, with that revision. They get a message at the end of that
+   * revision, even without further changes:
+   * 1. A transaction changes the keys `a` to `z` in revision 7. A topic watches only `a`.
+   * 2. `read` reaches its work limit at `m`. The topic gets `a`, in a message that is marked as partial.
+   * 3. Its clients hold `a` back, and wait for the rest of revision 7.
+   * 4. The rest has nothing for the topic. Without an empty message, the clients would go on waiting.
    */
   readonly #partialRevisions = new Map<Topic, number>();
   /** The compacted revision, for the watches that end. */
@@ -144,13 +160,14 @@ export class WatchFeed {
     const existing = this.#findTopic(watch.name, next);
     // The watch must not join a topic that is sending, because that message has changes from before the watch's
     // position.
-    if (existing?.remainingRecipients === null) {
+    if (existing !== undefined && isIdle(existing)) {
       existing.sentRevision = Math.min(existing.sentRevision, watch.sentRevision);
       existing.watches.add(watch);
       watch.state = existing;
       this.#trackPartial(existing, next);
       return;
     }
+
     const topic: Topic = {
       kind: 'served',
       feed: this,
@@ -164,12 +181,14 @@ export class WatchFeed {
       sentRevision: watch.sentRevision,
       isCompacted: false,
     };
-    watch.state = this.#newestTopic = topic;
+    watch.state = topic;
+    this.#newestTopic = topic;
     this.#futureTopics.add(topic);
     this.#topicsByKeyRange.add(filter, topic);
     this.#trackPartial(topic, next);
   }
 
+  /** Call it whenever watches of the topic get a new position. See `#partialRevisions`. */
   #trackPartial(topic: Topic, position: HistoryPosition): void {
     if (isInsideRevision(position) && topic.watches.size > 0)
       this.#partialRevisions.set(topic, position.revision);
@@ -183,6 +202,7 @@ export class WatchFeed {
     return createMessage([watch.read], topic.filter, [], at);
   }
 
+  /** Returns a topic with this name that continues exactly at `next`, if one is quick to find. */
   #findTopic(name: string, next: HistoryPosition): Topic | undefined {
     const newest = this.#newestTopic;
     const isSame =
@@ -205,12 +225,14 @@ export class WatchFeed {
   read(store: Store, units: number, mayGather = false): void {
     if (this.isSending) return;
     this.#mergeTopics();
+
     const earlier = this.#gathered;
     this.#gathered = null;
     if (this.isEmpty) {
       this.#position = startOf(Math.max(this.#position.revision, store.revision + 1));
       return;
     }
+
     const from = earlier?.next ?? this.#position;
     const read = store.history.heldChangesFrom(from, units);
     // A result with a `kind` is a refusal: the changes are compacted. Gathered changes are still sent first.
@@ -219,35 +241,40 @@ export class WatchFeed {
       else this.#distribute(earlier);
       return;
     }
+
     const all = { changes: earlier?.changes.concat(read.changes) ?? read.changes, next: read.next };
     const isAtEnd = read.next.revision > store.revision;
     if (mayGather && isAtEnd && weightOf(all.changes) < GATHERED_WEIGHT_MAX) this.#gathered = all;
     else this.#distribute(all);
   }
 
+  /** Moves the feed past these changes, and queues a message for each topic that needs one. */
   #distribute(read: ChangesRead): void {
     this.#sendingFrom = this.#position;
     this.#position = read.next;
+
     const topicsToNotify: Topic[] = [];
     for (const change of read.changes) {
       const { key, modRevision: revision, version } = change.pair;
       const position = { revision, sub: change.sub, key };
+      const isDeletion = version === 0;
       for (const topic of this.#topicsByKeyRange.containing(key)) {
         const { filter, from, changes } = topic;
-        // The version 0 marks a deletion.
-        if (isBefore(position, from) || !(version === 0 ? filter.deletes : filter.puts)) {
-          continue;
-        }
+        const isWanted = isDeletion ? filter.deletes : filter.puts;
+        if (!isWanted || isBefore(position, from)) continue;
+
         if (changes.length === 0) topicsToNotify.push(topic);
         const hasPrevious = filter.previous && revision !== topic.compactedStart;
         changes.push(hasPrevious ? change : { pair: change.pair, previous: null });
       }
     }
+
     for (const [topic, revision] of this.#partialRevisions) {
       const isComplete = revision < this.#position.revision && this.#rules.endsPartialRevision();
       if (isComplete && topic.changes.length === 0) topicsToNotify.push(topic);
     }
-    this.#queue(topicsToNotify);
+
+    this.#startSending(topicsToNotify);
   }
 
   /** Ends the watches whose next changes are gone. */
@@ -255,11 +282,10 @@ export class WatchFeed {
     const oldest = startOf(history.oldestHeldChange);
     this.#compactedRevision = compactedRevision;
     this.#position = oldest;
-    const compacted = [...this.#activeTopics.values(), ...this.#futureTopics].filter(({ from }) =>
-      isBefore(from, oldest),
-    );
+
+    const compacted = this.#listTopics().filter(({ from }) => isBefore(from, oldest));
     for (const topic of compacted) topic.isCompacted = true;
-    this.#queue(compacted);
+    this.#startSending(compacted);
   }
 
   /** Queues progress notifications for topics whose last message is outdated. Returns false if the feed is busy. */
@@ -268,71 +294,87 @@ export class WatchFeed {
     this.#mergeTopics();
     this.#sendingFrom = this.#position;
     const revision = this.#position.revision - 1;
-    this.#queue(
+    this.#startSending(
       [...this.#activeTopics.values()].filter(({ sentRevision }) => sentRevision < revision),
     );
     return true;
   }
 
-  /**
-   * Returns the next messages, for at most `max` watches, and for fewer watches if the messages are large. If `trySend`
-   * returns false for a watch, `trySend` must `delete` the watch, which later continues from `next`.
-   */
-  takeMessages(
-    max: number,
-    trySend: (watch: OpenWatch, next: HistoryPosition) => boolean,
-  ): WatchMessage[] {
+  /** Returns the next messages, for at most `max` watches, and for fewer watches if the messages are large. */
+  takeMessages(max: number, trySend: TrySend): WatchMessage[] {
     const messages: WatchMessage[] = [];
-    for (let budget = max; budget > 0;) {
+    let budget = max;
+    while (budget > 0) {
       const topic = this.#sendQueue.at(-1);
       if (topic === undefined) break;
-      const reads: WaitingRead[] = [];
-      const next = this.#rules.servesSlowWatchFrom(
-        laterOf(this.#sendingFrom, topic.from),
-        this.#position,
-      );
-      let watch = nextRecipient(topic);
-      // The position in each message may have a long key too.
-      const weight = Math.max(weightOf(topic.changes), this.#position.key.length / MESSAGE_BYTES);
-      for (; watch !== null && budget > 0; budget -= weight) {
-        if (topic.isCompacted || trySend(watch, next)) reads.push(watch.read);
-        // Advance the iterator only if the loop continues. Otherwise a watch would miss this message.
-        if (budget > weight) watch = nextRecipient(topic);
-      }
-      if (reads.length > 0) {
-        const { filter, changes, isCompacted } = topic;
-        messages.push(
-          createMessage(
-            reads,
-            filter,
-            changes,
-            this.#position,
-            isCompacted ? this.#compactedRevision : 0,
-          ),
-        );
-      }
-      if (watch !== null) break;
-      this.#sendQueue.pop();
-      topic.changes = [];
-      topic.remainingRecipients = null;
-      topic.sentRevision = this.#position.revision - 1;
-      this.#partialRevisions.delete(topic);
-      this.#trackPartial(topic, this.#position);
+
+      const recipients: WaitingRead[] = [];
+      budget = this.#takeRecipients(topic, budget, trySend, recipients);
+      if (recipients.length > 0) messages.push(this.#messageOf(topic, recipients));
+
+      // If the budget is spent, the topic may have more recipients. It then stays queued for the next call.
+      if (budget > 0) this.#finishSending(topic);
     }
     return messages;
   }
 
-  /** Returns all watches, each with the position from which another feed would continue. */
+  /** Fills `recipients` until the topic has no further watch, or the budget is spent. Returns the remaining budget. */
+  #takeRecipients(
+    topic: Topic,
+    budget: number,
+    trySend: TrySend,
+    recipients: WaitingRead[],
+  ): number {
+    const firstUnsent = laterOf(this.#sendingFrom, topic.from);
+    const next = this.#rules.servesSlowWatchFrom(firstUnsent, this.#position);
+    // The position in each message may have a long key too.
+    const weight = Math.max(weightOf(topic.changes), this.#position.key.length / MESSAGE_BYTES);
+
+    let remaining = budget;
+    while (remaining > 0) {
+      const watch = nextRecipient(topic);
+      if (watch === null) break;
+      // Flow control does not hold back the message that ends a watch.
+      if (topic.isCompacted || trySend(watch, next)) recipients.push(watch.read);
+      remaining -= weight;
+    }
+    return remaining;
+  }
+
+  #messageOf(topic: Topic, recipients: readonly WaitingRead[]): WatchMessage {
+    const oldest = topic.isCompacted ? this.#compactedRevision : 0;
+    return createMessage(recipients, topic.filter, topic.changes, this.#position, oldest);
+  }
+
+  #startSending(topics: readonly Topic[]): void {
+    for (const topic of topics) topic.remainingRecipients = topic.watches.values();
+    this.#sendQueue = [...topics].reverse();
+  }
+
+  /** Makes the topic idle. It must be the next one of `#sendQueue`. */
+  #finishSending(topic: Topic): void {
+    this.#sendQueue.pop();
+    topic.changes = [];
+    topic.remainingRecipients = null;
+    topic.sentRevision = this.#position.revision - 1;
+
+    this.#partialRevisions.delete(topic);
+    this.#trackPartial(topic, this.#position);
+  }
+
+  /**
+   * Merges the topics, and returns all watches, each with the position from which another feed would continue. The feed
+   * must not be sending: its position is then past changes that some watches have not received.
+   */
   listWatches(): { watch: OpenWatch; next: HistoryPosition }[] {
     this.#mergeTopics();
-    return [...this.#activeTopics.values(), ...this.#futureTopics].flatMap(({ watches, from }) =>
+    return this.#listTopics().flatMap(({ watches, from }) =>
       [...watches].map((watch) => ({ watch, next: laterOf(this.#position, from) })),
     );
   }
 
-  #queue(topics: readonly Topic[]): void {
-    for (const topic of topics) topic.remainingRecipients = topic.watches.values();
-    this.#sendQueue = [...topics].reverse();
+  #listTopics(): Topic[] {
+    return [...this.#activeTopics.values(), ...this.#futureTopics];
   }
 
   /** Merges each topic whose position the feed has reached with the topic of the same name. */
@@ -340,18 +382,21 @@ export class WatchFeed {
     for (const topic of this.#futureTopics) {
       if (isBefore(this.#position, topic.from)) continue;
       this.#futureTopics.delete(topic);
+
       const { name } = topic;
       const existing = this.#activeTopics.get(name);
       if (existing === undefined) {
         this.#activeTopics.set(name, topic);
         continue;
       }
+
       existing.sentRevision = Math.min(existing.sentRevision, topic.sentRevision);
       for (const watch of topic.watches) {
         existing.watches.add(watch);
         watch.state = existing;
       }
       this.#topicsByKeyRange.delete(topic.filter, topic);
+
       const partial = this.#partialRevisions.get(topic);
       this.#partialRevisions.delete(topic);
       if (partial !== undefined) this.#partialRevisions.set(existing, partial);
@@ -368,7 +413,7 @@ export class WatchFeed {
 
   /** `watches` are the open watches whose state names this feed. */
   checkInvariants(watches: readonly OpenWatch[]): void {
-    const topics = [...this.#activeTopics.values(), ...this.#futureTopics];
+    const topics = this.#listTopics();
     const served = topics.flatMap((topic) => [...topic.watches]);
     checkSameMembers('a feed serves each of its open watches once', served, watches);
     checkSameMembers(
@@ -421,6 +466,8 @@ function weightOf(changes: readonly Change[]): number {
 const laterOf = (a: HistoryPosition, b: HistoryPosition): HistoryPosition =>
   isBefore(a, b) ? b : a;
 
+const isIdle = (topic: Topic): boolean => topic.remainingRecipients === null;
+
 function nextRecipient({ remainingRecipients }: Topic): OpenWatch | null {
   const next = remainingRecipients?.next();
   return next === undefined || next.done === true ? null : next.value;
@@ -444,7 +491,12 @@ export function createMessage(
   };
 }
 
-/** `at` may name a key that the watch's user must not see. Returns an equivalent position without that key. */
+/**
+ * `at` may name a key that the watch's user must not see. Returns an equivalent position without that key. For example,
+ * one operation deletes the keys `a` to `z`, and the watch covers `k` to `m`:
+ * - The feed stops at `c`. The watch has no change before `k`, so it can resume at `k`.
+ * - The feed stops at `x`. The watch has all its changes of this operation, so it can resume at the next `sub`.
+ */
 function hideUnwatchedKey(filter: Watch, at: HistoryPosition): HistoryPosition {
   if (at.key === '' || inRange(at.key, filter)) return at;
   const isBeforeRange = at.key < filter.key && inRange(filter.key, filter);

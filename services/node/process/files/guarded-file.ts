@@ -40,6 +40,9 @@ const GIVE_UP_AFTER_MS = 1_000;
 
 export type Change = 'removed' | 'replaced' | 'shortened' | 'extended' | 'overwritten';
 
+/** The result of reading a written file back. It is `suspect` if the bytes are wrong, or cannot be read. */
+type ReadBack = 'skipped' | 'intact' | 'suspect';
+
 /** What a repair needs from the data directory. Names are relative to `root`. */
 export interface RepairPorts {
   readonly root: string;
@@ -64,8 +67,14 @@ export class GuardedFile {
   #handle: FileHandle;
   /** A second descriptor with O_DSYNC: its writes return when they are durable. Opened when first needed. */
   #dsyncHandle: FileHandle | null = null;
+  /** Whether some bytes may not be durable yet. That includes the bytes that the file had when it was opened. */
   #isUnsynced = true;
-  /** True if a write is in progress or has failed. The file may then be longer than `#content`. */
+  /**
+   * True during a write, and on purpose also after a failed write:
+   * 1. The disk becomes full in the middle of an append. The file is now longer than `#content`.
+   * 2. The next `check` finds the extra bytes. They are the node's own, so they need no repair.
+   * 3. That check must not sync either: after a failed write or fsync, the state of the file is unknown.
+   */
   #hasIncompleteWrite = false;
   #isClosed = false;
   #copyBytesMax = SMALL_FILE_BYTES;
@@ -130,11 +139,12 @@ export class GuardedFile {
     return this.#guardedWrite(async () => {
       // A write with O_DSYNC makes only its own bytes durable, not earlier ones.
       const canUseDsync = isDurable && !this.#isUnsynced;
-      const dsyncHandle = canUseDsync
-        ? (this.#dsyncHandle ??= await openWithDsync(this.#path))
-        : null;
+      if (canUseDsync) this.#dsyncHandle ??= await openWithDsync(this.#path);
+      const dsyncHandle = canUseDsync ? this.#dsyncHandle : null;
+
       await writeAll((dsyncHandle ?? this.#handle).fd, data, this.size);
       if (isDurable && dsyncHandle === null) await syncData(this.#handle.fd);
+
       this.#isUnsynced = !isDurable;
       this.#content.add(data);
     });
@@ -169,15 +179,20 @@ export class GuardedFile {
 
   /** Repairs the file if necessary, and rejects if that is not possible. `isLast` says that no later check follows. */
   async check(isLast = false): Promise<void> {
-    const isSuspect = !(await this.#readBackIfDue(isLast));
+    const readBack = await this.#readBackIfDue(isLast);
     await this.#enqueue(async () => {
       if (this.#isClosed) return;
-      if (isSuspect || this.#haveStatsChanged()) await this.#verifyOrRepair();
-      // The rest loads the copy that `keepInMemory` has asked for.
-      if (this.#content.hasCopy || this.size > this.#copyBytesMax) return;
-      const content = await readContent(this.#bestCopy(this.size), this.#copyBytesMax);
-      if (isEqual(content, this.#content)) this.#content = content;
+      if (readBack === 'suspect' || this.#haveStatsChanged()) await this.#verifyOrRepair();
+
+      const needsCopy = !this.#content.hasCopy && this.size <= this.#copyBytesMax;
+      if (needsCopy) await this.#loadCopy();
     });
+  }
+
+  /** Loads the copy that `keepInMemory` has asked for. Bytes with a wrong checksum are not kept. */
+  async #loadCopy(): Promise<void> {
+    const content = await readContent(this.#bestCopy(this.size), this.#copyBytesMax);
+    if (isEqual(content, this.#content)) this.#content = content;
   }
 
   close(): Promise<void> {
@@ -201,10 +216,12 @@ export class GuardedFile {
   #guardedWrite(operation: () => Promise<void>): Promise<void> {
     return this.#enqueue(async () => {
       if (this.#haveStatsChanged()) await this.#verifyOrRepair();
+
       this.#hasIncompleteWrite = true;
       await operation();
       this.#hasIncompleteWrite = false;
       this.#unverifiedSince ??= performance.now();
+
       const actual = statOrUndefined(this.#path);
       if (isSameFile(actual, this.#lastGoodStats) && actual?.size === this.size)
         this.#lastGoodStats = actual;
@@ -217,17 +234,19 @@ export class GuardedFile {
   }
 
   /**
-   * Reads a written file back if that is due, and returns false if its bytes are wrong. Size and time cannot reveal a
-   * change that another program made during a write of the node.
+   * Reads a written file back if that is due. Size and time cannot reveal every change:
+   * 1. During an append of the node, another program overwrites some earlier bytes.
+   * 2. The file has the expected size, and the append explains its new time. So `#guardedWrite` accepts it.
    */
-  async #readBackIfDue(isLast: boolean): Promise<boolean> {
+  async #readBackIfDue(isLast: boolean): Promise<ReadBack> {
     const { size, crc, hasCopy } = this.#content;
-    if (this.#unverifiedSince === null || !hasCopy) return true;
-    if (!isLast && performance.now() < this.#unverifiedSince + size / REREAD_BYTES_PER_MS)
-      return true;
+    if (this.#unverifiedSince === null || !hasCopy) return 'skipped';
+    const dueAt = this.#unverifiedSince + size / REREAD_BYTES_PER_MS;
+    if (!isLast && performance.now() < dueAt) return 'skipped';
+
     this.#unverifiedSince = null;
     const actual = await readContent(readChunks(this.#handle, size), NO_COPY).catch(() => null);
-    return actual !== null && isEqual(actual, { size, crc });
+    return actual !== null && isEqual(actual, { size, crc }) ? 'intact' : 'suspect';
   }
 
   /**
@@ -239,20 +258,23 @@ export class GuardedFile {
       const actual = statOrUndefined(this.#path);
       const change = await this.#detectChange();
       if (change === null) {
-        // Another program may have written the same bytes without a sync.
+        // Another program may have written the same bytes without a sync. But no sync may follow a failed write.
         if (!this.#hasIncompleteWrite) await this.#handle.sync();
         this.#lastGoodStats = actual;
         return;
       }
+
       await pause(SETTLE_MS);
       try {
-        if (await this.#repair(change)) continue;
+        const outcome = await this.#repair(change);
+        if (outcome === 'repaired') continue;
       } catch (error) {
         // The caller must not see these errors: the caller would repeat a write that is already done.
         if (!isOutOfDescriptors(error) && !isFileBusy(error)) throw error;
         await pause(NO_DESCRIPTOR_PAUSE_MS);
         continue;
       }
+
       // There is no complete copy. But an editor may still be saving the right bytes, so wait before giving up.
       await pause(GIVE_UP_AFTER_MS);
       if (!isUnchanged(statOrUndefined(this.#path), actual)) continue;
@@ -269,42 +291,52 @@ export class GuardedFile {
     if (actual === undefined) return 'removed';
     if (!isSameFile(actual, await this.#handle.stat({ bigint: true }))) return 'replaced';
     if (actual.size < this.size) return 'shortened';
+
     const content = await readContent(readChunks(this.#handle, this.size), NO_COPY);
     if (!isEqual(content, this.#content)) return 'overwritten';
     return actual.size > this.size && !this.#hasIncompleteWrite ? 'extended' : null;
   }
 
   /**
-   * Returns false if there is no complete copy. The repair makes a new file, because an editor may still write to the
-   * old file.
+   * Makes a new file, because an editor may still write to the old file. What an error leaves depends on the step:
+   * - Before `#adopt`, the new file is dropped, and this object keeps its old descriptor.
+   * - From `#adopt` until `replace` succeeds, the new file loses its name, but stays open. The next repair can read it.
+   * - In `finish`, the file is right, but its name may not be durable.
    */
-  async #repair(change: Change): Promise<boolean> {
+  async #repair(change: Change): Promise<'repaired' | 'no-complete-copy'> {
     await this.#ports.prepare(dirname(this.#name));
+
     const temporaryPath = `${this.#path}.repair${UNFINISHED}`;
-    let otherHandle = await open(temporaryPath, 'w+', FILE_MODE);
+    const newFile = await open(temporaryPath, 'w+', FILE_MODE);
     try {
-      const written = new FileContent(NO_COPY);
-      for await (const part of this.#bestCopy(this.size)) {
-        await writeAll(otherHandle.fd, part, written.size);
-        written.add(part);
-      }
-      if (!isEqual(written, this.#content)) return false;
-      await otherHandle.sync();
+      const written = await writeContent(newFile, this.#bestCopy(this.size));
+      if (!isEqual(written, this.#content)) return 'no-complete-copy';
+      await newFile.sync();
+
       const quarantinedName = await this.#ports.quarantine(this.#name, change);
-      // The swap adopts the new file. The old file is closed first, because Windows cannot replace an open file.
-      [this.#handle, otherHandle] = [otherHandle, this.#handle];
-      await otherHandle.close();
-      await this.#dsyncHandle?.close();
-      this.#dsyncHandle = null;
+      // This closes the old file first, because Windows cannot replace an open file.
+      await this.#adopt(newFile);
       await this.#ports.replace(temporaryPath, this.#path);
       await this.#ports.finish(this.#name, change, quarantinedName);
-      return true;
+      return 'repaired';
     } finally {
-      await otherHandle.close();
+      const isAdopted = this.#handle === newFile;
+      if (!isAdopted) await newFile.close();
       await rm(temporaryPath, { force: true });
     }
   }
 
+  /** Switches to the new file, and closes both descriptors of the old file. */
+  async #adopt(newFile: FileHandle): Promise<void> {
+    const oldFile = this.#handle;
+    this.#handle = newFile;
+
+    await oldFile.close();
+    await this.#dsyncHandle?.close();
+    this.#dsyncHandle = null;
+  }
+
+  /** The first `size` bytes from memory, or else from the descriptor, which outlives a removal or a replacement. */
   #bestCopy(size: number): ByteSource {
     return this.#content.copy(size) ?? readChunks(this.#handle, size);
   }
@@ -344,6 +376,16 @@ async function readContent(parts: ByteSource, copyBytesMax: number): Promise<Fil
   const content = new FileContent(copyBytesMax);
   for await (const part of parts) content.add(part);
   return content;
+}
+
+/** Writes the parts to an empty file. Returns their size and checksum. */
+async function writeContent(file: FileHandle, parts: ByteSource): Promise<Summary> {
+  const written = new FileContent(NO_COPY);
+  for await (const part of parts) {
+    await writeAll(file.fd, part, written.size);
+    written.add(part);
+  }
+  return written;
 }
 
 /**

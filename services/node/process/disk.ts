@@ -4,9 +4,15 @@
  *
  * Each request names a lane: a queue whose operations run in order. Lanes run in parallel, so a snapshot does not
  * delay the log. Completions are delivered in batches. Written files stay open, and are repaired if another
- * program changes them (`guarded-file.ts`).
+ * program changes them (`guarded-file.ts`, `directory-repairs.ts`).
+ *
+ * The claim is this process's time-limited lock of the directory. One check before each operation is not enough:
+ * 1. The claim is valid, and an operation waits for a file to open or to close.
+ * 2. This process is paused. Its claim expires, and another process takes the directory.
+ * 3. This process continues, and would write, rename or remove a file of the new owner.
+ * So the operation checks the claim again after that wait.
  */
-import { link, mkdir, open, readdir, rm } from 'node:fs/promises';
+import { mkdir, open, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -20,10 +26,8 @@ import {
   type DirectoryClaim,
 } from '#runtime/lifecycle/index.js';
 import {
-  SNAPSHOTS,
   LOG,
   numberInName,
-  prepareQuarantine,
   QUARANTINE,
   README,
   useNativeCrc32,
@@ -37,12 +41,9 @@ import {
   type Steps,
 } from '#core/storage/index.js';
 import { isFileBusy, replaceFile } from '#runtime/lifecycle/replace-file.js';
-import {
-  GuardedFile,
-  statOrUndefined,
-  type Change,
-  type RepairPorts,
-} from './files/guarded-file.js';
+import { DirectoryRepairs, SUBDIRECTORIES } from './files/directory-repairs.js';
+import { errorCode, ignoreMissing, listDirectory, syncDirectory } from './files/file-system.js';
+import { GuardedFile } from './files/guarded-file.js';
 
 useNativeCrc32(zlib.crc32);
 
@@ -50,8 +51,6 @@ type Failure = DiskResult & { readonly ok: false };
 
 /** Receives warnings for the log of the process. `next` says what happens now, or what to do. */
 export type DiskWarning = (event: string, data: { message: string; next: string }) => void;
-
-const SUBDIRECTORIES = [LOG, SNAPSHOTS];
 
 class Lane {
   readonly queue: DiskRequest[] = [];
@@ -76,14 +75,13 @@ export class FileDisk implements Disk {
   readonly #openFiles = new Map<string, GuardedFile>();
   readonly #undelivered: DiskCompletion[] = [];
   readonly #warn: DiskWarning;
-  readonly #repairs: RepairPorts;
+  readonly #repairs: DirectoryRepairs;
   /** The failure of a repair, or null. All later operations fail with this failure. */
   #repairFailure: Failure | null = null;
 
   /**
-   * `deliver` receives the completed operations. `claim` is this process's time-limited lock of the directory. The
-   * claim is checked before each operation, because another process may have taken over while this process was paused.
-   * `warn` is called for each repair, and once for each operation that has to wait.
+   * `deliver` receives the completed operations. `warn` is called for each repair, and once for each operation that has
+   * to wait.
    */
   constructor(
     root: string,
@@ -95,26 +93,21 @@ export class FileDisk implements Disk {
     this.#deliver = deliver;
     this.#claim = claim;
     this.#warn = warn;
-    this.#repairs = {
-      root,
-      prepare: async (directory) => {
-        await claim.renew();
-        await this.#restoreDirectory(directory);
-      },
-      quarantine: (name, change) => this.#quarantine(name, change),
-      replace: (from, to) =>
-        this.#retry(
-          () => 'repair',
-          () => replaceFile(from, to),
-        ),
-      finish: (name, change, quarantined) => this.#finishRepair(name, change, quarantined),
-    };
+    this.#repairs = new DirectoryRepairs(root, claim, {
+      perform: (operation) => this.#performOrThrow(operation),
+      retry: (attempt) => this.#retry(() => 'repair', attempt),
+      warn,
+    });
   }
 
   /** Queues the operation in its lane. The operation's result arrives through `deliver`. */
   submit(request: DiskRequest): void {
     let lane = this.#lanes.get(request.lane);
-    if (lane === undefined) this.#lanes.set(request.lane, (lane = new Lane()));
+    if (lane === undefined) {
+      lane = new Lane();
+      this.#lanes.set(request.lane, lane);
+    }
+
     lane.queue.push(request);
     if (!lane.isDraining) lane.drained = this.#drain(lane);
   }
@@ -137,20 +130,29 @@ export class FileDisk implements Disk {
   async check(isLast: boolean): Promise<void> {
     // One damaged file must not prevent the repair of the other files, whose good copies are lost when this process
     // exits.
-    const onError = (error: unknown): void => {
-      const failure = toFailure('repair', error);
-      const next =
-        'make room on this disk, and do not stop the node before it has repaired the file';
-      if (isLast || failure.code !== 'full') this.#repairFailure ??= failure;
-      else this.#warn('file-not-repaired', { message: failure.message, next });
-    };
+    const onError = (error: unknown): void => this.#onRepairFailed(error, isLast);
     const checkFile = (file: GuardedFile): Promise<void> => file.check(isLast).catch(onError);
     const files = [...this.#openFiles.values()];
-    for (const directory of SUBDIRECTORIES) await this.#restoreDirectory(directory).catch(onError);
+
+    for (const directory of SUBDIRECTORIES)
+      await this.#repairs.restoreDirectory(directory).catch(onError);
     // On Windows, one repair may wait long for a busy file. Elsewhere, repairs take turns to save file descriptors.
     if (process.platform === 'win32') await Promise.all(files.map(checkFile));
     else for (const file of files) await checkFile(file);
+
     if (this.#repairFailure !== null) throw new Error(this.#repairFailure.message);
+  }
+
+  /** On a full disk, a later check can try again. Any other failure of a repair is final. */
+  #onRepairFailed(error: unknown, isLastCheck: boolean): void {
+    const failure = toFailure('repair', error);
+    if (isLastCheck || failure.code !== 'full') {
+      this.#repairFailure ??= failure;
+      return;
+    }
+
+    const next = 'make room on this disk, and do not stop the node before it has repaired the file';
+    this.#warn('file-not-repaired', { message: failure.message, next });
   }
 
   async close(): Promise<void> {
@@ -186,6 +188,17 @@ export class FileDisk implements Disk {
     );
   }
 
+  /** Performs a step of a repair. Its error ends the repair, and reaches the operation or the check that began it. */
+  async #performOrThrow(operation: DiskOperation): Promise<DiskResult> {
+    const result = await this.#performWithRetry(operation);
+    if (result.ok) return result;
+
+    const error: NodeJS.ErrnoException = new Error(result.message);
+    // With ENOSPC, `toFailure` recognises the full disk again.
+    if (result.code === 'full') error.code = 'ENOSPC';
+    throw error;
+  }
+
   /**
    * Waits while there is no file descriptor, or the file is busy. Both errors come before any
    * change, so a retry is safe.
@@ -197,16 +210,20 @@ export class FileDisk implements Disk {
         return await perform();
       } catch (error) {
         if (!isOutOfDescriptors(error) && !isFileBusy(error)) throw error;
-        const [event, next] = isFileBusy(error)
-          ? [
-              'file-busy',
-              'close the program that uses this file, or make it writable; the node waits',
-            ]
-          : ['no-file-descriptor', 'the node tries again until a file descriptor is free'];
-        if (attempt === 1)
-          this.#warn(event, { message: toFailure(describe(), error).message, next });
+        if (attempt === 1) this.#warnOfWait(describe(), error);
         await pause(NO_DESCRIPTOR_PAUSE_MS);
       }
+    }
+  }
+
+  #warnOfWait(what: string, error: unknown): void {
+    const { message } = toFailure(what, error);
+    if (isFileBusy(error)) {
+      const next = 'close the program that uses this file, or make it writable; the node waits';
+      this.#warn('file-busy', { message, next });
+    } else {
+      const next = 'the node tries again until a file descriptor is free';
+      this.#warn('no-file-descriptor', { message, next });
     }
   }
 
@@ -245,6 +262,7 @@ export class FileDisk implements Disk {
       const message = `${name} has ${file.size} bytes, and ${size} were expected: another process writes to this directory`;
       return { ok: false, code: 'failed', message };
     }
+
     const startedAt = performance.now();
     const isDurable = operation.op === 'append-sync';
     await file.append(data, isDurable);
@@ -253,26 +271,29 @@ export class FileDisk implements Disk {
   }
 
   async #sync(name: string): Promise<DiskResult> {
-    await (await this.#openFile(name)).sync();
+    const file = await this.#openFile(name);
+    await file.sync();
     if (isUnguarded(name)) await this.#closeFile(name);
     return DONE;
   }
 
   async #syncDirectory(name: string): Promise<DiskResult> {
-    await this.#restoreDirectory(name);
+    await this.#repairs.restoreDirectory(name);
     await syncDirectory(this.#resolve(name));
     return DONE;
   }
 
   async #remove(name: string): Promise<DiskResult> {
     await this.#closeFile(name);
+    // The claim may have expired while the file was closing.
     if (!this.#claim.isValid()) await this.#claim.waitUntilValid();
     await rm(this.#resolve(name), { force: true });
     return DONE;
   }
 
   async #truncate(name: string, size: number): Promise<DiskResult> {
-    await (await this.#openFile(name)).truncate(size);
+    const file = await this.#openFile(name);
+    await file.truncate(size);
     return DONE;
   }
 
@@ -285,7 +306,9 @@ export class FileDisk implements Disk {
 
   async #rename(from: string, to: string): Promise<DiskResult> {
     await this.#closeFile(to);
+    // The claim may have expired while the file was closing.
     if (!this.#claim.isValid()) await this.#claim.waitUntilValid();
+
     const file = this.#openFiles.get(from);
     if (file === undefined) await replaceFile(this.#resolve(from), this.#resolve(to));
     else {
@@ -303,6 +326,7 @@ export class FileDisk implements Disk {
     // Each system call waits for a turn of the event loop, which is long on a busy node. Reading an open file needs
     // only one call.
     if (file !== undefined) return file.read(operation.offset, operation.length);
+
     const handle = await open(this.#resolve(operation.path), 'r').catch(ignoreMissing);
     if (handle === null) return null;
     try {
@@ -326,10 +350,12 @@ export class FileDisk implements Disk {
   async #openFile(name: string): Promise<GuardedFile> {
     const known = this.#openFiles.get(name);
     if (known !== undefined) return known;
-    await this.#restoreDirectory(path.dirname(name));
+
+    await this.#repairs.restoreDirectory(path.dirname(name));
     const file = await GuardedFile.open(name, this.#repairs);
     this.#openFiles.set(name, file);
     this.#cacheNewestSegment();
+
     // Checked again: another process may have taken over the directory before the file was opened.
     if (!this.#claim.isValid()) await this.#claim.waitUntilValid();
     return file;
@@ -351,57 +377,6 @@ export class FileDisk implements Disk {
     for (const [name, file] of this.#openFiles) file.keepInMemory(name === newest);
   }
 
-  /**
-   * Recreates a removed subdirectory. The data directory itself is never recreated: that directory may have been moved,
-   * and two copies of a node must not exist.
-   */
-  async #restoreDirectory(name: string): Promise<void> {
-    if (!SUBDIRECTORIES.includes(name) || statOrUndefined(this.#resolve(name)) !== undefined)
-      return;
-    await this.#claim.renew();
-    await this.#repairStep({ op: 'make-directory', path: name });
-    await this.#finishRepair(name, 'removed', null);
-  }
-
-  /**
-   * Saves the other program's version in quarantine/. Returns the name of the saved file, or null if the file is
-   * missing.
-   */
-  async #quarantine(name: string, change: Change): Promise<string | null> {
-    const changedPath = this.#resolve(name);
-    if (statOrUndefined(changedPath) === undefined) return null;
-    const steps = prepareQuarantine(
-      name,
-      `${name} was ${change} by another program while the node ran. The node wrote its own file again.`,
-    );
-    let step = steps.next();
-    while (step.done !== true) step = steps.next(await this.#repairStep(step.value));
-    const quarantined = this.#resolve(step.value);
-    // Unlike a rename, a hard link never leaves the original name missing. Not every file system allows hard links.
-    await link(changedPath, quarantined)
-      .catch(() => this.#repairs.replace(changedPath, quarantined))
-      .catch(ignoreMissing);
-    await this.#repairStep({ op: 'sync-directory', path: QUARANTINE });
-    return step.value;
-  }
-
-  async #finishRepair(name: string, change: Change, quarantined: string | null): Promise<void> {
-    await this.#repairStep({ op: 'sync-directory', path: path.dirname(name) });
-    const message = `${name} was ${change} by another program, and the node has restored it`;
-    const next = 'read these files with cat, less or vim -R, and do not change them';
-    this.#warn('file-repaired', {
-      message: quarantined === null ? message : `${message}. The other file is ${quarantined}`,
-      next,
-    });
-  }
-
-  async #repairStep(operation: DiskOperation): Promise<DiskResult> {
-    const result = await this.#performWithRetry(operation);
-    if (result.ok) return result;
-    // With ENOSPC, `toFailure` recognises the full disk again.
-    throw Object.assign(new Error(result.message), result.code === 'full' && { code: 'ENOSPC' });
-  }
-
   #resolve(name: string): string {
     return path.join(this.#root, name);
   }
@@ -414,30 +389,6 @@ const isSegment = (name: string): boolean =>
 
 /** No node reads these files, so people may change or remove them. */
 const isUnguarded = (name: string): boolean => name === README || path.dirname(name) === QUARANTINE;
-
-/** Syncs a directory, so that new names in it are durable. On Windows, `GuardedFile` syncs a renamed file instead. */
-export async function syncDirectory(name: string): Promise<void> {
-  if (process.platform !== 'win32') await syncPath(name, 'r');
-}
-
-export async function syncPath(name: string, flags: 'r' | 'r+'): Promise<void> {
-  const handle = await open(name, flags);
-  await handle.sync().finally(() => handle.close());
-}
-
-/** Returns the sorted names in a directory. A missing directory counts as empty. */
-export async function listDirectory(name: string): Promise<string[]> {
-  return (await readdir(name).catch(ignoreMissing))?.sort() ?? [];
-}
-
-function ignoreMissing(error: unknown): null {
-  if (errorCode(error) === 'ENOENT') return null;
-  throw error;
-}
-
-/** Returns the code of a system error, such as `ENOENT`, or an empty string. */
-export const errorCode = (error: unknown): string =>
-  typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : '';
 
 function toFailure(what: string, error: unknown): Failure {
   const message = error instanceof Error ? error.message : String(error);

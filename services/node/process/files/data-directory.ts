@@ -8,7 +8,7 @@ import { dirname, join, resolve } from 'node:path';
 import { DIRECTORY_MODE } from '#runtime/config/index.js';
 import { ownerProblem, StartRefused, userName } from '#runtime/lifecycle/index.js';
 import { isLockFile } from '#runtime/lifecycle/lock/record.js';
-import { syncDirectory, errorCode } from '../disk.js';
+import { syncDirectory, errorCode } from './file-system.js';
 import process from 'node:process';
 import { CHANGED_FILES } from '#core/storage/index.js';
 import { shellQuote } from '#core/text/shell-quote.js';

@@ -22,7 +22,7 @@ import { AdminService } from '#proto/generated/relevo/v1/admin.js';
 import { ObserverService } from '#proto/generated/relevo/v1/observe.js';
 import { allMembers } from '#core/raft/index.js';
 import { Refused } from '#core/storage/index.js';
-import { adminService, type AdminDependencies } from './admin/admin-service.js';
+import { adminService } from './admin/admin-service.js';
 import { explainLostWrites, recordAddress } from './copied-disk.js';
 import { detachLog } from './files/detach-log.js';
 import { refuseSingleNodeData } from './peers/find-cluster.js';
@@ -37,7 +37,7 @@ import { observerService } from './admin/observer-service.js';
 import { PasswordThreads } from '#services/leader/process/password-threads.js';
 import { Peers } from './peers/peers.js';
 import type { AuditRecord, Network, Ports, ReplicaEvent } from '../ports.js';
-import { Replica } from '../replica.js';
+import { Replica, type RecoveredReplica } from '../replica.js';
 import { describeReport } from '../status/report-text.js';
 import { prepareDirectory, explainRefusal, recoverDirectory } from './open-directory.js';
 import { explainOtherMembers } from './other-members.js';
@@ -84,6 +84,41 @@ export interface RunningNode {
   stop(): Promise<void>;
 }
 
+/** The parts of a node that exist when its data directory is recovered. */
+interface BaseParts {
+  readonly config: NodeConfig & { readonly capacity: number };
+  /** A random id of this start. With this id, peers and proxies notice a restart. */
+  readonly incarnation: string;
+  readonly lock: DirectoryLock;
+  readonly disk: NodeDisk;
+  readonly eventLoop: EventLoop<ReplicaEvent>;
+  readonly handle: (event: ReplicaEvent) => void;
+}
+
+/** The parts of a node that is ready to listen. */
+interface NodeParts extends BaseParts {
+  readonly replica: Replica;
+  readonly servers: GrpcServers;
+  readonly clients: ClientStreams;
+  readonly clientMemory: ClientMemory;
+  readonly peers: Peers;
+  readonly observation: Observation;
+  readonly passwords: PasswordThreads;
+  readonly keysFile: KeysFile;
+  readonly log: Log;
+}
+
+/**
+ * The replica needs its ports, the ports need these parts, and these parts need the replica. So the ports reach them
+ * through functions. Each function throws until its part exists: the constructor of the replica must not send anything.
+ */
+interface LateParts {
+  peers(): Peers;
+  operators(): Operators;
+  keysFile(): KeysFile;
+  completeState(state: NodeState): NodeState;
+}
+
 const NO_TLS: Identities = {
   server: null,
   client: null,
@@ -117,6 +152,7 @@ export async function startNode(config: NodeConfig, options: StartOptions): Prom
     id: config.nodeId,
     dataDirectory: config.dataDirectory,
   });
+
   try {
     return await startLocked(config, options, lock);
   } catch (error) {
@@ -127,50 +163,93 @@ export async function startNode(config: NodeConfig, options: StartOptions): Prom
   }
 }
 
+/** Recovers the data, assembles the node, opens its ports, and then lets it run. */
 async function startLocked(
   settings: NodeConfig,
   options: StartOptions,
   lock: DirectoryLock,
 ): Promise<RunningNode> {
-  // The incarnation is a random id of this start. With this id, peers and proxies notice a restart.
+  const { environment = PRODUCTION, identities: tls = NO_TLS } = options;
   const incarnation = randomBytes(8).toString('hex');
   const eventLoop = createEventLoop(settings, options, lock);
   const handle = eventLoop.handle.bind(eventLoop);
-  const { environment = PRODUCTION, identities = NO_TLS } = options;
   const disk = environment.disk(
     settings.dataDirectory,
     (completions) => handle({ type: 'disk', completions }),
     lock,
     (event, { message, next }) => options.log('warn', event, { message: `${message} · ${next}` }),
   );
-  const { faultInjector = null, rules = {} } = environment;
-  const recovered = await recoverDirectory(settings, disk, identities.client, options.log);
-  // No closure below may capture `recovered`, because that would keep the whole recovered log in memory.
-  const { vote } = recovered;
-  const recorded = await recordAddress(settings, disk, recovered);
-  const identity = { ...recorded, ...(options.asksAgain && { askedToLead: false }) };
-  const { clusterId } = identity;
-  const capacity = settings.dataBytesMax ?? settings.memory.data;
-  const config = { ...settings, clusterId, capacity };
 
-  // The replica reports while it is constructed, so `term` and `names` need values before the replica exists.
-  let term = (): number => vote.term;
-  let names: Names = { get: () => undefined };
+  // No closure may capture `recovered`, because that would keep the whole recovered log in memory.
+  const recovered = await recoverDirectory(settings, disk, tls.client, options.log);
+  const recorded = await recordAddress(settings, disk, recovered);
+  const identity = options.asksAgain === true ? { ...recorded, askedToLead: false } : recorded;
+  const capacity = settings.dataBytesMax ?? settings.memory.data;
+  const config = { ...settings, clusterId: identity.clusterId, capacity };
+
+  const base = { config, incarnation, lock, disk, eventLoop, handle };
+  const parts = await assembleNode(base, { ...recovered, identity }, options);
+  const { replica, servers, clients, clientMemory, peers, keysFile, log } = parts;
+
+  await listen(config, servers);
+  logStart(log, config, incarnation, options.asksToLead && identity.askedToLead);
+  warnOfOtherMembers(log, config, replica);
+
+  const fileChecks = new FileChecks({
+    directory: config.dataDirectory,
+    owner: identity,
+    claim: lock,
+    disk,
+    keysFile,
+    fatal: options.fatal,
+  });
+  runReplica(parts, fileChecks);
+  peers.connect();
+
+  const stop = (): Promise<void> => stopNode(parts, fileChecks);
+  const { durations } = eventLoop;
+  return { replica, disk, keysFile, clientMemory, clients, peers, durations, log, handle, stop };
+}
+
+/** Creates the replica, and connects it with its I/O. Here too, no closure may capture `recovered`. */
+async function assembleNode(
+  base: BaseParts,
+  recovered: RecoveredReplica,
+  options: StartOptions,
+): Promise<NodeParts> {
+  const { config, incarnation, lock, disk, handle } = base;
+  const { environment = PRODUCTION, identities: tls = NO_TLS } = options;
+  const { faultInjector = null, rules = {} } = environment;
+
+  // The replica reports while it is constructed, so the log must work before the replica exists.
+  let constructed: Replica | null = null;
+  const recoveredTerm = recovered.vote.term;
   const log: Log = (level, event, data) =>
-    options.log(level, event, { ...data, currentTerm: term() });
+    options.log(level, event, { ...data, currentTerm: constructed?.raft.term ?? recoveredTerm });
+  const nodeNames: Names = {
+    get: (node) =>
+      constructed === null ? undefined : (constructed.nameOf(node) ?? `node ${node}`),
+  };
+
   const clientMemory = new ClientMemory(config.memory.clients);
-  const servers = createGrpcServers(config, identities, clientMemory, log);
+  const servers = createGrpcServers(config, tls, clientMemory, log);
   const clients = serveClients(servers.clients, config, log, handle, lock);
   const replicaConfig = toReplicaConfig(config, options.asksToLead, incarnation);
   const observation = new Observation(config.nodeId, () => {
     return { replica, disk, peers, faultInjector };
   });
   const show = (event: ClusterEvent): void => {
-    logEvent(log, event, names);
+    logEvent(log, event, nodeNames);
     observation.addLine(event);
   };
   const passwords = new PasswordThreads((result) => handle({ type: 'password', result }));
 
+  const late: LateParts = {
+    peers: () => peers,
+    operators: () => operators,
+    keysFile: () => keysFile,
+    completeState: (state) => completeState(state),
+  };
   const ports: Ports = {
     disk,
     clientMemory,
@@ -181,50 +260,52 @@ async function startLocked(
     digest,
     resolveAddress,
     ...(options.audit !== undefined && { audit: options.audit }),
-    network: createNetwork(() => ({ peers, operators, completeState }), clients, observation),
-    report: (report) => {
-      // Unexpected errors go to one collector for the whole process, which logs them.
-      if (report.type === 'request-error') requestErrors.add('node', 'request', report.error);
-      else show(describeReport(report));
-      if (report.type === 'membership') peers.connect();
-      if (report.type === 'disk-full') keysFile.diskFull();
-      // A restart recovers from a failed disk, but would stop at an unreadable entry again.
-      if (report.type === 'failed') options.fatal(new Error(report.message));
-      if (report.type === 'unreadable-entry') options.fatal(new StartRefused(report.message));
-    },
+    network: createNetwork(late, clients, observation),
+    report: createReporter(late, show, options),
   };
   const replica: Replica = new Replica(
     { ...replicaConfig, rules },
-    { ...recovered, identity },
+    recovered,
     environment.ports(ports),
   );
   refuseSingleNodeData(config, replica, recovered.entries);
-  term = () => replica.raft.term;
-  names = { get: (node) => replica.nameOf(node) ?? `node ${node}` };
+  constructed = replica;
 
   const keysFile = new KeysFile(config.dataDirectory, replica, lock, log);
+  const addressCache = await openAddressCache(config.dataDirectory, log);
   const peers: Peers = new Peers(servers.peers, { ...config, incarnation }, replica, {
-    identity: identities.peerClient,
-    names: await openAddressCache(config.dataDirectory, log),
+    identity: tls.peerClient,
+    names: addressCache,
     event: handle,
     removed: options.fatal,
     log,
   });
   const operators: Operators = new Operators(replica, handle, options.audit);
-  const completeState = (state: NodeState) =>
-    addClockAndWarning(peers.withProblems(state), identities);
+  const completeState = (state: NodeState) => addClockAndWarning(peers.withProblems(state), tls);
+
   const admin = { config, replica, peers, operators, completeState };
-  servers.clients.addService(AdminService, adminService({ ...admin, identity: identities.client }));
+  servers.clients.addService(AdminService, adminService({ ...admin, identity: tls.client }));
   const observer = observerService({ ...config, operators, observation, faultInjector });
   servers.clients.addService(ObserverService, observer);
   if (faultInjector !== null) reportFaults(faultInjector, handle, show);
   options.extend?.(servers.clients);
 
-  await listen(config, servers);
-  logStart(log, config, incarnation, options.asksToLead && identity.askedToLead);
-  warnOfOtherMembers(log, config, replica);
-  const files = { directory: config.dataDirectory, owner: identity, claim: lock, disk, keysFile };
-  const fileChecks = new FileChecks({ ...files, fatal: options.fatal });
+  return {
+    ...base,
+    replica,
+    servers,
+    clients,
+    clientMemory,
+    peers,
+    observation,
+    passwords,
+    keysFile,
+    log,
+  };
+}
+
+/** From now on, the replica gets events. */
+function runReplica({ eventLoop, replica, keysFile }: NodeParts, fileChecks: FileChecks): void {
   eventLoop.run({
     handle: (event, now) => {
       replica.handle(event, now);
@@ -235,28 +316,42 @@ async function startLocked(
     deadline: () => replica.deadline(),
   });
   eventLoop.handle({ type: 'tick' });
-  peers.connect();
+}
 
-  const stop = async (): Promise<void> => {
-    const hasLed = replica.raft.role === 'leader';
-    handle({ type: 'stop' });
-    const deadline = performance.now() + STOP_MS_MAX;
-    while (!replica.stopped() && performance.now() < deadline) await sleep(STOP_POLL_MS);
-    const finished = replica.stopped();
-    for (const part of [observation, clients, passwords, eventLoop, peers]) part.close();
-    servers.clients.forceShutdown();
-    servers.peers.forceShutdown();
-    for (const part of [keysFile, fileChecks, disk]) await part.close();
-    await lock.release();
-    const message = hasLed ? LEADER_STOPPED_TEXT : 'has stopped';
-    log('info', 'stopped', {
-      message: finished ? message : `gave up waiting for pending work, and ${message}`,
-      finished,
-      last: replica.raft.lastIndex,
-    });
-  };
-  const { durations } = eventLoop;
-  return { replica, disk, keysFile, clientMemory, clients, peers, durations, log, handle, stop };
+async function stopNode(parts: NodeParts, fileChecks: FileChecks): Promise<void> {
+  const { replica, handle, log } = parts;
+  const hasLed = replica.raft.role === 'leader';
+
+  // The replica needs its network and its disk to hand over the leadership, and to finish its requests.
+  handle({ type: 'stop' });
+  const deadline = performance.now() + STOP_MS_MAX;
+  while (!replica.stopped() && performance.now() < deadline) await sleep(STOP_POLL_MS);
+  const finished = replica.stopped();
+
+  await closeParts(parts, fileChecks);
+
+  const message = hasLed ? LEADER_STOPPED_TEXT : 'has stopped';
+  log('info', 'stopped', {
+    message: finished ? message : `gave up waiting for pending work, and ${message}`,
+    finished,
+    last: replica.raft.lastIndex,
+  });
+}
+
+async function closeParts(parts: NodeParts, fileChecks: FileChecks): Promise<void> {
+  // The events end first, so that the replica asks for no further write.
+  const { observation, clients, passwords, eventLoop, peers, servers } = parts;
+  for (const part of [observation, clients, passwords, eventLoop, peers]) part.close();
+  servers.clients.forceShutdown();
+  servers.peers.forceShutdown();
+
+  // The last check may repair a file, and needs the open files of the disk for that.
+  await parts.keysFile.close();
+  await fileChecks.close();
+  await parts.disk.close();
+
+  // The lock is last, because another process may take the directory at once.
+  await parts.lock.release();
 }
 
 function createEventLoop(
@@ -298,30 +393,44 @@ function warnOfOtherMembers(log: Log, config: NodeConfig, { raft }: Replica): vo
   if (message !== null) log('warn', 'other-members', { message });
 }
 
-/** `later` returns the parts that are created after the replica. */
-function createNetwork(
-  later: () => Pick<AdminDependencies, 'peers' | 'operators' | 'completeState'>,
-  clients: ClientStreams,
-  observation: Observation,
-): Network {
+/** Returns the port that logs each report of the replica, and acts on some of them. */
+function createReporter(
+  late: LateParts,
+  show: (event: ClusterEvent) => void,
+  options: StartOptions,
+): Ports['report'] {
+  return (report) => {
+    // Unexpected errors go to one collector for the whole process, which logs them.
+    if (report.type === 'request-error') requestErrors.add('node', 'request', report.error);
+    else show(describeReport(report));
+
+    if (report.type === 'membership') late.peers().connect();
+    if (report.type === 'disk-full') late.keysFile().diskFull();
+    // A restart recovers from a failed disk, but would stop at an unreadable entry again.
+    if (report.type === 'failed') options.fatal(new Error(report.message));
+    if (report.type === 'unreadable-entry') options.fatal(new StartRefused(report.message));
+  };
+}
+
+function createNetwork(late: LateParts, clients: ClientStreams, observation: Observation): Network {
   return {
     send: (to, message) => {
-      const isSent = later().peers.send(to, message);
+      const isSent = late.peers().send(to, message);
       if (isSent && observation.subscriberCount > 0) observation.sent(to, message);
       return isSent;
     },
     reply: (connection, replies) =>
       connection === LOCAL_CONNECTION
-        ? later().operators.onReplies(replies)
+        ? late.operators().onReplies(replies)
         : clients.reply(connection, replies),
     unread: (connection) => clients.unread(connection),
-    publish: (state) => clients.publish(later().completeState(state)),
+    publish: (state) => clients.publish(late.completeState(state)),
   };
 }
 
 /** Adds the wall clock at the moment of sending, and the warning about the node's certificates. */
-function addClockAndWarning(state: NodeState, identities: Identities): NodeState {
-  const certificateWarning = checkIdentities(state.name, Object.values(identities));
+function addClockAndWarning(state: NodeState, tls: Identities): NodeState {
+  const certificateWarning = checkIdentities(state.name, Object.values(tls));
   return { ...state, clockMs: Date.now(), certificateWarning };
 }
 

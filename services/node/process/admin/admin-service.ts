@@ -18,7 +18,7 @@ import type { Peers } from '../peers/peers.js';
 import { KeysHasher } from './keys-hasher.js';
 import type { Operators } from './operators.js';
 
-export interface AdminDependencies {
+interface AdminDependencies {
   readonly config: NodeConfig;
   readonly replica: Replica;
   readonly peers: Peers;

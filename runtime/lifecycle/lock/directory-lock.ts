@@ -59,7 +59,11 @@ export interface DirectoryClaim {
   isValid(): boolean;
   /** Resolves when `isValid()` is true again. Rejects with DirectoryLost. */
   waitUntilValid(): Promise<void>;
-  /** Checks now that the directory at this path still has the lock of this process. Rejects with DirectoryLost. */
+  /**
+   * Extends the claim if the directory at this path still has the lock of this process, and otherwise rejects with
+   * DirectoryLost. It joins a renewal that is already running. After a temporary error, it resolves without a result:
+   * only `isValid` says whether this process may write.
+   */
   renew(): Promise<void>;
 }
 
@@ -79,21 +83,31 @@ const EDITOR_SAVE_MS = 50;
 /** A longer host name is truncated, so that the record fits its fixed length. */
 const HOST_LENGTH_MAX = 64;
 
+/** The end of a claim that is not valid at any time. */
+const NO_CLAIM = -Infinity;
+
+type Ownership =
+  /** `hold` has not succeeded yet. The previous holder may still act, and a competitor may still win. */
+  | { readonly kind: 'taking' }
+  /** This process may use the directory while its claim is valid. */
+  | { readonly kind: 'held'; readonly onLost: (error: DirectoryLost) => void }
+  /** This state is final. Each further renewal rejects with `error`. */
+  | { readonly kind: 'lost'; readonly error: DirectoryLost };
+
 export class DirectoryLock implements DirectoryClaim {
   readonly #target: LockTarget;
   #file: FileHandle;
   readonly #livenessServer: Server | null;
   #record: LockRecord;
-  /**
-   * When the claim expires, on the monotonic clock and on the wall clock. -Infinity means that there is no valid claim.
-   */
-  #validUntil = -Infinity;
-  #validUntilWallClock = -Infinity;
+  #ownership: Ownership = { kind: 'taking' };
+  /** When the claim expires, on the monotonic clock and on the wall clock. */
+  #validUntil = NO_CLAIM;
+  #validUntilWallClock = NO_CLAIM;
+
   #pendingRenewal: Promise<void> | null = null;
   #timer: NodeJS.Timeout | null = null;
+  /** Whether `release` or `abandon` has stopped the timer. A pending renewal may still find that the lock is lost. */
   #isStopped = false;
-  #lostError: DirectoryLost | null = null;
-  #onLost: (error: DirectoryLost) => void = () => undefined;
 
   private constructor(
     target: LockTarget,
@@ -123,9 +137,11 @@ export class DirectoryLock implements DirectoryClaim {
       if ((error as NodeJS.ErrnoException).code === 'EEXIST') return null;
       throw error;
     }
+
     const socket = `lock-${token}.sock`;
     const address = socketAddress(target.directory, target.handle?.fd ?? null, socket);
     const livenessServer = address === null ? null : await listenAt(address);
+
     const record: LockRecord = {
       token,
       state: 'taking',
@@ -151,12 +167,10 @@ export class DirectoryLock implements DirectoryClaim {
     while (!this.isValid()) await this.renew();
   }
 
-  /**
-   * Concurrent callers share one renewal. After a temporary error, the promise resolves without extending the claim.
-   */
   renew(): Promise<void> {
-    if (this.#lostError !== null) return Promise.reject(this.#lostError);
-    this.#pendingRenewal ??= this.#writeAndVerifyRecord().finally(() => {
+    if (this.#ownership.kind === 'lost') return Promise.reject(this.#ownership.error);
+
+    this.#pendingRenewal ??= this.#extendClaim().finally(() => {
       this.#pendingRenewal = null;
     });
     return this.#pendingRenewal;
@@ -167,11 +181,13 @@ export class DirectoryLock implements DirectoryClaim {
    */
   async hold(onLost: (error: DirectoryLost) => void = () => undefined): Promise<void> {
     await this.#pendingRenewal;
+
+    // The holder's claim begins with the first renewal that writes `held`.
     this.#record = { ...this.#record, state: 'held' };
-    // Drop the claim, because a renewal ignores write errors while the claim is valid.
-    this.#validUntil = -Infinity;
+    this.#validUntil = NO_CLAIM;
     await this.renew();
-    this.#onLost = onLost;
+
+    this.#ownership = { kind: 'held', onLost };
     this.#renewLater();
   }
 
@@ -197,22 +213,23 @@ export class DirectoryLock implements DirectoryClaim {
     await this.#pendingRenewal?.catch(() => undefined);
   }
 
-  async #writeAndVerifyRecord(): Promise<void> {
-    const { directory, times } = this.#target;
+  /**
+   * One renewal. The claim counts from its start, because this process may be paused at any step:
+   * 1. This process notes the time, writes its record, and then finds its own token in lock.json.
+   * 2. It is paused. Another process replaces lock.json, waits for `takeoverWaitMs`, and begins to write.
+   * 3. This process continues. A claim that counted from now would let both processes write.
+   *
+   * The read proves that lock.json was ours after the noted time. `takeoverWaitMs` is longer than `claimMs`, so a claim
+   * from that time ends before the new holder acts. That also covers a takeover that `#adoptCopy` sees after the read.
+   */
+  async #extendClaim(): Promise<void> {
+    const { times } = this.#target;
     const startedAt = performance.now();
     const startedAtWallClock = Date.now();
+
     let found: LockFile;
     try {
-      this.#record = { ...this.#record, renewals: this.#record.renewals + 1 };
-      await writeRecord(this.#file, this.#record);
-      found = await readLock(directory);
-      if (found.record === null)
-        found = await pause(EDITOR_SAVE_MS).then(() => readLock(directory));
-      const { token, renewals } = this.#record;
-      // `renewals` is the heartbeat counter. Our token with an old counter means that lock.json is a copy
-      // of the file we write.
-      if (found.record?.token === token && found.record.renewals !== renewals)
-        await this.#adoptCopy();
+      found = await this.#writeAndReadBack();
     } catch (error) {
       // A lack of file descriptors is temporary. The claim is not extended, but the lock is not lost either.
       if (isOutOfDescriptors(error)) {
@@ -220,37 +237,66 @@ export class DirectoryLock implements DirectoryClaim {
         return;
       }
       // A holder may retry until its claim ends. A process that is still taking the directory may not.
-      if (this.#record.state === 'held' && this.isValid()) return;
+      if (this.#ownership.kind === 'held' && this.isValid()) return;
       throw this.#markLost(`cannot write ${LOCK_FILE} (${(error as Error).message})`);
     }
+
     if (found.record?.token !== this.#record.token) throw this.#markLost(explainLoss(found));
     this.#validUntil = startedAt + times.claimMs;
     this.#validUntilWallClock = startedAtWallClock + times.claimMs;
   }
 
   /**
+   * The write shows other processes that this process is alive. But it goes to our open file, and succeeds even if that
+   * file has lost its name. So this method returns what the name lock.json leads to now.
+   */
+  async #writeAndReadBack(): Promise<LockFile> {
+    const { directory } = this.#target;
+    this.#record = { ...this.#record, renewals: this.#record.renewals + 1 };
+    await writeRecord(this.#file, this.#record);
+
+    let found = await readLock(directory);
+    if (found.record === null) {
+      await pause(EDITOR_SAVE_MS);
+      found = await readLock(directory);
+    }
+
+    // Our token with an old count of renewals means that lock.json is a copy of the file that we write.
+    const { token, renewals } = this.#record;
+    const isCopy = found.record?.token === token && found.record.renewals !== renewals;
+    if (isCopy) await this.#adoptCopy();
+    return found;
+  }
+
+  /**
    * Switches to the copy with which a text editor has replaced lock.json, because other processes now read that copy.
    */
   async #adoptCopy(): Promise<void> {
-    let toClose = await open(join(this.#target.directory, LOCK_FILE), OPEN_FLAGS);
+    const original = this.#file;
+    const copy = await open(join(this.#target.directory, LOCK_FILE), OPEN_FLAGS);
     try {
       // Read through this descriptor, because another process may just have taken the directory.
-      if (parseRecord(await toClose.readFile('utf8'))?.token !== this.#record.token) return;
-      await writeRecord(toClose, this.#record);
-      // Keep the copy open, and let `finally` close the old file.
-      [this.#file, toClose] = [toClose, this.#file];
+      const record = parseRecord(await copy.readFile('utf8'));
+      if (record?.token !== this.#record.token) return;
+
+      await writeRecord(copy, this.#record);
+      this.#file = copy;
     } finally {
-      await toClose.close();
+      const unused = this.#file === copy ? original : copy;
+      await unused.close();
     }
   }
 
   #markLost(reason: string): DirectoryLost {
-    this.#validUntil = -Infinity;
-    this.#lostError = new DirectoryLost(
+    const error = new DirectoryLost(
       `lost the data directory ${this.#target.directory}: ${reason}. This process stops now`,
     );
-    this.#onLost(this.#lostError);
-    return this.#lostError;
+    const previous = this.#ownership;
+    this.#ownership = { kind: 'lost', error };
+    this.#validUntil = NO_CLAIM;
+
+    if (previous.kind === 'held') previous.onLost(error);
+    return error;
   }
 
   #renewLater(): void {
@@ -258,6 +304,7 @@ export class DirectoryLock implements DirectoryClaim {
     this.#timer = setTimeout(() => {
       this.renew().then(
         () => this.#renewLater(),
+        // `#markLost` has reported the loss.
         () => undefined,
       );
     }, this.#target.times.renewEveryMs);

@@ -134,13 +134,12 @@ export function* inspect(linesMax = Infinity, reader = NO_READER): Steps<Inspect
   const truncationBytes = yield* readFile(CUT);
   const truncationFrom =
     truncationBytes === null ? null : (readTruncation(truncationBytes)?.from ?? null);
-  const scanner = new LogScanner(
-    snapshotPosition(newestValid),
+  const scanner = new LogScanner({
+    snapshot: snapshotPosition(newestValid),
     truncationFrom,
-    null,
-    false,
-    reader,
-  );
+    collector: null,
+    stateReader: reader,
+  });
   const log = yield* inspectLog(scanner, linesMax);
   const { scan } = scanner;
   return {
@@ -149,7 +148,7 @@ export function* inspect(linesMax = Infinity, reader = NO_READER): Steps<Inspect
     base: scan.base.index,
     last: scan.last.index,
     ...log,
-    synced: scan.confirmed,
+    synced: scan.synced,
     committed: scan.committed,
     bad: scan.bad ? { ...scan.bad, isDamage: isDamaged(scan, RULES) } : null,
     snapshots,
@@ -223,7 +222,7 @@ function* inspectLog(
     }
     for (const lines of [entries, notes]) lines.splice(0, lines.length - linesMax);
   }
-  // A later file may have confirmed or committed these entries.
+  // A later file may record these entries as synced or committed.
   entries = entries.map((entry) => ({ ...entry, status: classifyEntry(entry.index, scan) }));
   return { segments, entries, notes };
 }
@@ -239,7 +238,7 @@ export function* readEntries(
   if (segment.validBytes === 0) return [];
   const bytes = (yield* readFile(segment.path))?.subarray(0, segment.size);
   if (bytes === undefined || hex(crc32(bytes)) !== segment.checksum) return null;
-  const progress = { committed: inspection.committed, confirmed: inspection.synced };
+  const progress = { committed: inspection.committed, synced: inspection.synced };
   return withoutNotes(parseLines(segment, bytes, progress, 0));
 }
 
@@ -250,7 +249,7 @@ function* withoutNotes(lines: Iterable<InspectedEntry | InspectedNote>): Iterabl
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const ENTRY_START = new TextEncoder().encode('{"index"');
 
-type Progress = Pick<Scan, 'committed' | 'confirmed'>;
+type Progress = Pick<Scan, 'committed' | 'synced'>;
 
 /** Yields the lines that follow the entry `after`. The scanner has verified them. */
 function* parseLines(
@@ -276,9 +275,9 @@ function* parseLines(
   }
 }
 
-function classifyEntry(index: number, { committed, confirmed }: Progress): EntryStatus {
+function classifyEntry(index: number, { committed, synced }: Progress): EntryStatus {
   if (index <= committed) return 'committed';
-  return index <= confirmed ? 'synced' : 'written';
+  return index <= synced ? 'synced' : 'written';
 }
 
 /**

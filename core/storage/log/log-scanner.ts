@@ -5,10 +5,10 @@
  * A segment has a header line, entries, and notes: lines that record up to which entry the log was synced. An invalid
  * line in the synced part is corruption. An invalid line after that part is a torn write, which recovery may remove.
  */
-import type { Entry, RecoveredEntry } from '../../raft/index.js';
+import type { EntryCollector } from './entry-collector.js';
 import type { ChainPosition, Segment } from './log-state.js';
 import { BEGINNING, readHeader, readNote, type SegmentHeader } from './notes-and-headers.js';
-import { RecoveredPiece, type PieceReader } from './evicted-lines.js';
+import { RecoveredPiece } from './evicted-lines.js';
 import { segmentPath } from '../paths.js';
 import { readEntry, skipLine, type LineCursor } from './entry-line.js';
 import {
@@ -22,7 +22,6 @@ import {
 import type { StorageRules } from '../rules.js';
 import type { StateReader } from '../types.js';
 import { checkFormat } from '../other-format.js';
-import { createLazyEntry, StoredEntry, withLazyText } from './stored-entry.js';
 
 export interface SegmentFile {
   /** The index of the file's first entry, from the file name. */
@@ -30,7 +29,12 @@ export interface SegmentFile {
   readonly bytes: Uint8Array;
 }
 
-/** The first invalid line of the log. */
+/**
+ * The first invalid line of the log. `relevo inspect --json` prints these fields. There are three causes:
+ * - Damage: the line `isCorrupt`, or the log records its entry as synced (see `isDamaged`). The node refuses to start.
+ * - An interrupted truncation (`isCut`). Recovery completes the truncation.
+ * - Otherwise, a torn write. Recovery removes this line and all later lines.
+ */
 export interface BadLine {
   readonly path: string;
   /** How many files come before the file with this line. */
@@ -55,28 +59,18 @@ export class Scan {
   last = BEGINNING;
   /** The valid segments. The last segment ends before the invalid line. */
   segments: Segment[] = [];
-  /** The bytes of the entries. A piece is one buffer with consecutive lines. */
-  pieces: RecoveredPiece[] = [];
-  entries: RecoveredEntry[] = [];
   bad: BadLine | null = null;
-  /** The highest indexes that valid notes or headers record as synced (`confirmed`) and as committed. */
-  confirmed = 0;
+  /** The highest indexes that valid notes or headers record as synced and as committed. */
+  synced = 0;
   committed = 0;
   /** How many files, from the first on, belong to a log that a snapshot has replaced. */
   superseded = 0;
 }
 
 /** Returns whether the log has an invalid line that no crash can explain. */
-export const isDamaged = ({ bad, confirmed }: Scan, rules: StorageRules): boolean =>
-  bad !== null && (bad.isCorrupt || rules.isDamage(bad.expected, confirmed));
+export const isDamaged = ({ bad, synced }: Scan, rules: StorageRules): boolean =>
+  bad !== null && (bad.isCorrupt || rules.isDamage(bad.expected, synced));
 
-/**
- * An entry takes about 300 bytes of the heap. After this many entries, commands are omitted, so that any log fits into
- * the heap.
- */
-const COMPLETE_ENTRIES_MAX = 50_000;
-/** Only pieces with short lines omit commands. Creating a batch of long commands would read too much from the disk. */
-const OMITTING_LINES_MIN = 32;
 const LINE_AFTER_HEADER = 2;
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
@@ -86,43 +80,36 @@ export function readSegmentHeader(bytes: Uint8Array): SegmentHeader | null {
   return lineEnd < 0 ? null : readHeader(bytes, 0, lineEnd);
 }
 
-/** What a scanner needs to keep only a part of the log in memory. */
-interface LazyReader {
-  readonly pieces: PieceReader;
-  readonly isReadEarly: ((text: string) => boolean) | undefined;
+interface ScanOptions {
+  /** The position of the newest valid snapshot, or null. */
+  readonly snapshot: ChainPosition | null;
+  /** The first entry of a truncation that a crash has interrupted, or null. */
+  readonly truncationFrom: number | null;
+  /** Keeps the valid entries. With null, the scanner only verifies, and its memory does not grow with the log. */
+  readonly collector: EntryCollector | null;
+  /** Receives the text of each valid command. */
+  readonly stateReader: StateReader;
 }
 
-/**
- * Reads the files of a log one by one, in the order of their names. The scanner keeps only the entries of the files.
- */
+/** Reads the files of a log one by one, in the order of their names. The result is in `scan`. */
 export class LogScanner {
+  readonly scan = new Scan();
   readonly #snapshot: ChainPosition | null;
   readonly #truncationFrom: number | null;
-  readonly scan = new Scan();
-  readonly #pieceReader: PieceReader | null;
-  readonly #isReadEarly: LazyReader['isReadEarly'];
-  readonly #stateReader: StateReader | undefined;
+  readonly #collector: EntryCollector | null;
+  readonly #stateReader: StateReader;
   /** How many files come before the current file. The first `add` raises this number to 0. */
   #fileNumber = -1;
-  #evictedPieceCount = 0;
 
-  /**
-   * `snapshot` is the position of the newest valid snapshot. `truncationFrom` is the start of an interrupted
-   * truncation, or null. With a `reader`, most committed lines do not stay in memory. Without `keepsEntries`,
-   * the scanner only verifies, and its memory does not grow with the log. `stateReader` gets each command.
-   */
-  constructor(
-    snapshot: ChainPosition | null,
-    truncationFrom: number | null,
-    reader: LazyReader | null = null,
-    readonly keepsEntries = true,
-    stateReader?: StateReader,
-  ) {
-    this.#stateReader = stateReader;
-    this.#pieceReader = reader?.pieces ?? null;
-    this.#isReadEarly = reader?.isReadEarly;
+  constructor({ snapshot, truncationFrom, collector, stateReader }: ScanOptions) {
     this.#snapshot = snapshot;
     this.#truncationFrom = truncationFrom;
+    this.#collector = collector;
+    this.#stateReader = stateReader;
+  }
+
+  get keepsEntries(): boolean {
+    return this.#collector !== null;
   }
 
   get #hasNoSegment(): boolean {
@@ -133,38 +120,51 @@ export class LogScanner {
   add(file: SegmentFile): void {
     checkFormat(segmentPath(file.first), file.bytes);
     this.#fileNumber++;
-    if (this.scan.bad === null || this.#startsReplacementLog(file)) this.#readSegment(file);
-    // The notes after an interrupted truncation describe removed entries, so they do not count.
-    else if (!this.scan.bad.isCut) this.#scanForSyncedIndex(file.bytes, 0);
+
+    const { bad } = this.scan;
+    if (bad === null) {
+      this.#readSegment(file);
+    } else if (this.#startsReplacementLog(file, bad)) {
+      this.scan.bad = null;
+      this.#readSegment(file);
+    } else if (!bad.isCut) {
+      this.#scanForSyncedIndex(file.bytes, 0);
+    }
   }
 
   /**
-   * Returns true if `file` begins a new log directly after the snapshot, and the invalid line is only the unsynced end
-   * of the old log. A crash during the installation of a snapshot leaves both logs.
+   * Returns true if `file` begins a new log directly after the snapshot, and `bad` is only the torn end of the old log:
+   * 1. The log ends at entry 10, with a note that is not synced.
+   * 2. The node installs a snapshot at entry 50, and creates the segment that begins with entry 51.
+   * 3. The power fails before the old segment is removed, and the note is torn.
+   * The new header records entry 50 as synced. Without this rule, the torn note would therefore count as damage.
    */
-  #startsReplacementLog(file: SegmentFile): boolean {
-    const [after, snapshot] = [readSegmentHeader(file.bytes)?.after ?? null, this.#snapshot];
-    if (this.scan.bad === null || this.scan.bad.isCorrupt || this.scan.bad.isCut) return false;
-    if (this.scan.confirmed >= this.scan.bad.expected) return false;
-    if (after === null || snapshot === null || after.index + 1 !== file.first) return false;
-    return after.index > this.scan.last.index && samePosition(after, snapshot);
+  #startsReplacementLog(file: SegmentFile, bad: BadLine): boolean {
+    const isTornWrite = !bad.isCorrupt && !bad.isCut && bad.expected > this.scan.synced;
+    if (!isTornWrite) return false;
+
+    const after = readSegmentHeader(file.bytes)?.after ?? null;
+    const hasValidHeader = after !== null && after.index + 1 === file.first;
+    if (!hasValidHeader) return false;
+
+    const followsSnapshot = this.#snapshot !== null && samePosition(after, this.#snapshot);
+    return followsSnapshot && after.index > this.scan.last.index;
   }
 
   #readSegment(file: SegmentFile): void {
-    // An earlier invalid line was in the log that this file replaces.
-    this.scan.bad = null;
     const lineEnd = file.bytes.indexOf(LINE_FEED);
     const after = readSegmentHeader(file.bytes)?.after ?? null;
     const why = this.#headerProblem(file, after);
     if (why !== null) {
       // A crash explains only an unreadable header, and not in the oldest segment, whose header is always synced.
       const isCorrupt = this.#hasNoSegment || after !== null;
-      this.#recordBadLine(file, 0, 1, why, isCorrupt);
+      this.#recordBadLine(file, { offset: 0, line: 1, why, isCorrupt });
       return;
     }
     if (after === null) return;
+
     this.#continueOrRestart(after);
-    this.scan.confirmed = Math.max(this.scan.confirmed, after.index);
+    this.scan.synced = Math.max(this.scan.synced, after.index);
     this.#readLines(file, lineEnd + 1);
   }
 
@@ -172,9 +172,11 @@ export class LogScanner {
   #headerProblem(file: SegmentFile, after: ChainPosition | null): string | null {
     if (after === null) return 'it is not a segment header with a correct checksum';
     if (after.index + 1 !== file.first) return `it begins with entry ${after.index + 1}`;
+
     const last = this.scan.last;
     if (this.#hasNoSegment || samePosition(after, last) || this.#isCoveredBySnapshot(after))
       return null;
+
     if (after.index > last.index) return `entries ${last.index + 1} to ${after.index} are missing`;
     if (after.index < last.index) return `entry ${file.first} is also in the previous segment`;
     return `its header does not match entry ${last.index} at the end of the previous segment`;
@@ -190,13 +192,12 @@ export class LogScanner {
   /** Discards the earlier segments, unless the segment that begins after `after` continues them. */
   #continueOrRestart(after: ChainPosition): void {
     if (!this.#hasNoSegment && samePosition(after, this.scan.last)) return;
+
     this.scan.base = after;
     this.scan.last = after;
     this.scan.superseded = this.#fileNumber;
     this.scan.segments = [];
-    this.scan.pieces = [];
-    this.#evictedPieceCount = 0;
-    this.scan.entries = [];
+    this.#collector?.clear();
   }
 
   #readLines(file: SegmentFile, headerBytes: number): void {
@@ -207,6 +208,7 @@ export class LogScanner {
       offsets: [],
     };
     this.scan.segments.push(segment);
+
     let line = LINE_AFTER_HEADER;
     while (segment.size < file.bytes.length && this.scan.bad === null) {
       line += this.#readBlock(file, segment, line);
@@ -224,17 +226,19 @@ export class LogScanner {
     const text = decoder.decode(block);
     const cursor = { bytes: block, text, at: 0, textAt: 0, chain: this.scan.last.chain };
     const piece = new RecoveredPiece(segment, this.scan.last.index + 1, block.length);
+
     let line = firstLine;
     for (; cursor.at < block.length; line++) {
       const why = this.#readLine(bytes, segment, cursor, piece);
       if (why !== null) {
-        this.#recordBadLine(file, segment.size, line, why, false);
+        this.#recordBadLine(file, { offset: segment.size, line, why, isCorrupt: false });
         break;
       }
       segment.size = from + cursor.at;
     }
-    if (piece.starts.length > 1) this.#addPiece(piece);
-    this.#evictCommittedPieces();
+
+    this.#collector?.finishPiece(piece);
+    this.#collector?.evictCommitted(this.scan.committed);
     return line - firstLine;
   }
 
@@ -249,46 +253,24 @@ export class LogScanner {
     const expected = this.scan.last.index + 1;
     if (this.#isTruncationAt(bytes, start))
       return `the removal of the entries from ${expected} on was interrupted`;
-    if (isNoteAt(bytes, start))
-      return this.#tryReadNote(bytes, start, cursor)
-        ? null
-        : 'it is not a note with a correct checksum';
+    if (isNoteAt(bytes, start)) {
+      const isValid = this.#tryReadNote(bytes, start, cursor);
+      return isValid ? null : 'it is not a note with a correct checksum';
+    }
+
     const startInBlock = cursor.at;
     const entry = readEntry(cursor);
     if (typeof entry === 'string') return entry;
     const { index, term, body } = entry;
     if (index !== expected) return `it is entry ${index}, but entry ${expected} was expected`;
+
     this.scan.last = { index, term, chain: cursor.chain };
-    if (body.kind === 'command') this.#stateReader?.addCommand?.(body.text);
-    if (!this.keepsEntries) return null;
-    const lineInPiece = piece.addLine(cursor.bytes.subarray(startInBlock, cursor.at));
-    this.scan.entries.push(new StoredEntry(index, term, body, piece, lineInPiece));
-    segment.offsets.push(start);
+    if (body.kind === 'command') this.#stateReader.addCommand?.(body.text);
+    if (this.#collector !== null) {
+      this.#collector.add(entry, cursor.bytes.subarray(startInBlock, cursor.at), piece);
+      segment.offsets.push(start);
+    }
     return null;
-  }
-
-  /** Adds the piece, and saves memory: long commands drop their decoded text. */
-  #addPiece(piece: RecoveredPiece): void {
-    const { entries, pieces } = this.scan;
-    pieces.push(piece);
-    const added = entries.splice(entries.length - piece.starts.length + 1);
-    const isLong = entries.length >= COMPLETE_ENTRIES_MAX && added.length >= OMITTING_LINES_MIN;
-    if (isLong && this.#isReadEarly)
-      for (const entry of omitCommands(added, piece, this.#isReadEarly)) entries.push(entry);
-    else for (const entry of added) entries.push(withLazyText(entry, piece));
-  }
-
-  /**
-   * Committed lines are never truncated, so they can be read from the disk again. The newest piece always stays in
-   * memory.
-   */
-  #evictCommittedPieces(): void {
-    const { pieces } = this.scan;
-    while (
-      this.#pieceReader !== null &&
-      (pieces[this.#evictedPieceCount + 1]?.first ?? Infinity) <= this.scan.committed
-    )
-      pieces[this.#evictedPieceCount++]?.evict(this.#pieceReader);
   }
 
   /** Returns true at the first entry of an interrupted truncation. A valid note before that entry is kept. */
@@ -302,7 +284,8 @@ export class LogScanner {
     const lineEnd = bytes.indexOf(LINE_FEED, start);
     const note = lineEnd < 0 ? null : readNote(bytes, start, lineEnd);
     if (note === null || note.synced > this.scan.last.index) return false;
-    this.scan.confirmed = Math.max(this.scan.confirmed, note.synced);
+
+    this.scan.synced = Math.max(this.scan.synced, note.synced);
     this.scan.committed = Math.max(this.scan.committed, note.committed);
     skipLine(cursor);
     return true;
@@ -310,10 +293,7 @@ export class LogScanner {
 
   #recordBadLine(
     { first, bytes }: SegmentFile,
-    offset: number,
-    line: number,
-    why: string,
-    isCorrupt: boolean,
+    { offset, line, why, isCorrupt }: Pick<BadLine, 'offset' | 'line' | 'why' | 'isCorrupt'>,
   ): void {
     const expected = this.scan.last.index + 1;
     const path = segmentPath(first);
@@ -328,43 +308,31 @@ export class LogScanner {
       isCorrupt,
       isCut,
     };
+
     if (!isCut) this.#scanForSyncedIndex(bytes, offset);
   }
 
   /**
-   * Raises `confirmed` from the notes and headers after an invalid line. The search ignores line feeds, which may be
-   * damaged.
+   * Raises `synced` from the notes and headers after an invalid line, because only they can prove damage:
+   * 1. The node syncs entries 5 to 9, acknowledges them, and writes a note after them.
+   * 2. The disk damages entry 7.
+   * 3. A scan that stopped at entry 7 would see a torn write, and recovery would remove acknowledged entries.
+   *
+   * The search ignores line feeds, which may be damaged. It must not run after an interrupted truncation: the notes
+   * there describe removed entries.
    */
   #scanForSyncedIndex(bytes: Uint8Array, from: number): void {
     for (let at = bytes.indexOf(BRACE, from); at >= 0; at = bytes.indexOf(BRACE, at + 1)) {
       const isNote = isNoteAt(bytes, at);
       if (!isNote && !isHeaderAt(bytes, at)) continue;
+
       const end = endOfNoteOrHeader(bytes, at);
       const synced = isNote
         ? readNote(bytes, at, end)?.synced
         : readHeader(bytes, at, end)?.after.index;
-      this.scan.confirmed = Math.max(this.scan.confirmed, synced ?? 0);
+      this.scan.synced = Math.max(this.scan.synced, synced ?? 0);
     }
   }
-}
-
-/** Returns the entries of the piece that must stay objects. The last entry of each term always stays an object. */
-function omitCommands(
-  entries: readonly Entry[],
-  piece: RecoveredPiece,
-  isReadEarly: (text: string) => boolean,
-): RecoveredEntry[] {
-  const kept: RecoveredEntry[] = [];
-  for (let at = 0; at < entries.length; at++) {
-    const { index, term, body } = entries[at] as Entry;
-    if (body.kind === 'command' && entries[at + 1]?.term === term && !isReadEarly(body.text))
-      continue;
-    const entryAt = (wanted: Entry['index']): Entry => createLazyEntry(piece, wanted, term);
-    // A decoded command would keep the text of the whole piece in memory.
-    const entry = body.kind === 'command' ? entryAt(index) : { index, term, body };
-    kept.push(Object.assign(entry, { omittedBefore: { term, entryAt } }));
-  }
-  return kept;
 }
 
 const BRACE = '{'.charCodeAt(0);

@@ -2,7 +2,8 @@
  * The steps of `recovery.ts` that concern the log, in their order: read its files (segments), refuse damage, truncate
  * an end that was never synced, and replace the log if the log does not contain the last entry of the snapshot.
  */
-import type { ChainPosition, LogState, LogProgress } from '../log/log-state.js';
+import type { ChainPosition, LogLines, LogState, LogProgress } from '../log/log-state.js';
+import type { EntryCollector } from '../log/entry-collector.js';
 import { LogCache } from '../log/log-cache.js';
 import { LOG, QUARANTINE, segmentPath, parseFileNumbers } from '../paths.js';
 import { copyToQuarantine } from './quarantine.js';
@@ -53,12 +54,12 @@ export function* readSegments(
 
 /** Throws `Refused` if the log is damaged. */
 export function validateLog(scan: Scan, rules: StorageRules): void {
-  const { bad, confirmed } = scan;
+  const { bad, synced } = scan;
   if (bad === null || !isDamaged(scan, rules)) return;
   const location = `${bad.path}, line ${bad.line}: ${bad.why}`;
   const explanation =
-    confirmed >= bad.expected
-      ? `Entry ${bad.expected} should be at or after that line, and entries up to ${confirmed} were synced: this is damage, not a write that a crash interrupted`
+    synced >= bad.expected
+      ? `Entry ${bad.expected} should be at or after that line, and entries up to ${synced} were synced: this is damage, not a write that a crash interrupted`
       : 'This is damage: a crash cannot cause it';
   throw damageError(`${location}. ${explanation}`);
 }
@@ -110,16 +111,22 @@ function* truncateFile(
   ]);
 }
 
+interface ScannedLog {
+  readonly scan: Scan;
+  readonly collector: EntryCollector;
+}
+
 /** Returns the state of the log. If the log lacks the snapshot's last entry, a new log starts after the snapshot. */
 export function* reconcileWithSnapshot(
   owner: Owner,
-  scan: Scan,
+  { scan, collector }: ScannedLog,
   snapshot: ChainPosition | null,
   rules: StorageRules,
   remarks: string[],
 ): Steps<LogState> {
-  const { base, last, pieces, entries, segments } = scan;
-  if (snapshot !== null && !hasPosition(scan, snapshot, rules)) {
+  const { base, last, segments } = scan;
+  const { pieces, entries } = collector;
+  if (snapshot !== null && !hasPosition({ base, pieces }, snapshot, rules)) {
     const replacement = planReplacement(owner, segments, snapshot, rules);
     yield* performAll(replacement.operations);
     remarks.push(
@@ -137,12 +144,16 @@ export function* reconcileWithSnapshot(
   const committed = Math.min(last.index, Math.max(scan.committed, snapshot?.index ?? 0));
   // The writer may start a new segment after an entry that marks a snapshot. Only the last entry can still cause that.
   const markers = entries.at(-1)?.body.kind === 'snapshot' ? [last.index] : [];
-  const progress = initialProgress(last.index, committed, scan.confirmed);
+  const progress = initialProgress(last.index, committed, scan.synced);
   return { lines: { base, pieces }, segments, markers, ...progress };
 }
 
 /** Whether the log has an entry with this index, term and `chain` (the checksum of the log up to that entry). */
-function hasPosition({ base, pieces }: Scan, wanted: ChainPosition, rules: StorageRules): boolean {
+function hasPosition(
+  { base, pieces }: LogLines,
+  wanted: ChainPosition,
+  rules: StorageRules,
+): boolean {
   const cache = new LogCache({ base, pieces });
   const isInRange = base.index <= wanted.index && wanted.index <= cache.last.index;
   const inLog = isInRange ? cache.position(wanted.index) : null;

@@ -32,7 +32,8 @@ import {
 import { checkFormat, checkLayout, refuseFormat } from '../other-format.js';
 import { moveToQuarantine } from './quarantine.js';
 import { RULES, type StorageRules } from '../rules.js';
-import { PieceReader, type LineReader } from '../log/evicted-lines.js';
+import { EntryCollector } from '../log/entry-collector.js';
+import type { LineReader } from '../log/evicted-lines.js';
 import { validateLog, repairLog, readSegments, reconcileWithSnapshot } from './log-recovery.js';
 import { LogScanner, type Scan } from '../log/log-scanner.js';
 import { LINE_FEED } from '../sealed-line.js';
@@ -129,13 +130,13 @@ function* recoverOrThrow(
   // This file exists only if a crash has interrupted a truncation of the log.
   const truncationBytes = yield* readFile(CUT);
   const truncation = truncationBytes && readTruncation(truncationBytes);
-  const scanner = new LogScanner(
-    snapshotPosition,
-    truncation?.from ?? null,
-    disk && { pieces: new PieceReader(disk), isReadEarly: reader.isReadEarly },
-    !isDryRun,
-    reader,
-  );
+  const collector = new EntryCollector(disk, reader.isReadEarly);
+  const scanner = new LogScanner({
+    snapshot: snapshotPosition,
+    truncationFrom: truncation?.from ?? null,
+    collector: isDryRun ? null : collector,
+    stateReader: reader,
+  });
   const files = yield* readSegments(names.log, scanner, identity);
   yield* checkSnapshotOwners(identity, snapshots);
   if (truncationBytes !== null) checkTruncation(truncation, identity);
@@ -149,7 +150,13 @@ function* recoverOrThrow(
   yield* removeTempFiles(names);
   yield* repairLog(files, scan, rules, remarks);
   if (truncation !== null) yield* performAll(finishTruncation(rules));
-  const log = yield* reconcileWithSnapshot(identity, scan, snapshotPosition, rules, remarks);
+  const log = yield* reconcileWithSnapshot(
+    identity,
+    { scan, collector },
+    snapshotPosition,
+    rules,
+    remarks,
+  );
   yield* removeUnusedSnapshots(snapshots, rules, remarks);
   yield* syncAll([IDENTITY, VOTE], log.segments, snapshot?.meta ?? null);
   const { base } = log.lines;
@@ -157,7 +164,7 @@ function* recoverOrThrow(
     identity,
     vote,
     // If the snapshot has replaced the log, no lines remain, and the scanned entries are obsolete.
-    entries: log.lines.pieces.length === 0 ? [] : scan.entries,
+    entries: log.lines.pieces.length === 0 ? [] : collector.entries,
     base: { index: logIndex(base.index), term: term(base.term) },
     commitIndex: logIndex(log.committed),
     snapshot: snapshot?.meta ?? null,

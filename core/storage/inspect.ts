@@ -22,7 +22,7 @@ import {
   parseFileNumbers,
 } from './paths.js';
 import { checkFormat, checkLayout, refuseFormat } from './other-format.js';
-import { recover } from './recovery/recovery.js';
+import { dryRunRecovery } from './recovery/recovery.js';
 import { RULES } from './rules.js';
 import {
   readSegmentHeader,
@@ -152,7 +152,7 @@ export function* inspect(linesMax = Infinity, reader = NO_READER): Steps<Inspect
     committed: scan.committed,
     bad: scan.bad ? { ...scan.bad, isDamage: isDamaged(scan, RULES) } : null,
     snapshots,
-    verdict: yield* dryRunRecovery(identity, scan),
+    verdict: yield* findVerdict(identity, scan),
   };
 }
 
@@ -280,30 +280,18 @@ function classifyEntry(index: number, { committed, synced }: Progress): EntrySta
   return index <= synced ? 'synced' : 'written';
 }
 
-/**
- * Runs recovery up to its first write. Recovery checks everything before that write, so the verdict is known by then.
- */
-function* dryRunRecovery(identity: Identity | null, scan: Scan): Steps<Inspection['verdict']> {
+/** Returns what a start of the node would do with this directory. */
+function* findVerdict(identity: Identity | null, { bad }: Scan): Steps<Inspection['verdict']> {
   // Without a valid identity, recovery ends before it compares these placeholders.
   const expected: ExpectedIdentity = identity ?? { clusterId: '', nodeId: nodeId(0), name: '' };
-  const steps = recover(expected, RULES, NO_READER, undefined, true);
-  let step = steps.next();
-  while (step.done !== true) {
-    const operation = step.value;
-    if (operation.op !== 'read' && operation.op !== 'list') {
-      // This only closes the generator. The value is not used.
-      steps.return({ code: 'blank', message: '' });
-      const { bad } = scan;
-      return bad === null ? INTACT : { code: 'tail-will-be-cut', message: describeTornTail(bad) };
-    }
-    step = steps.next(yield operation);
+  const obstacle = yield* dryRunRecovery(expected);
+  if (obstacle !== null) {
+    return { code: obstacle.code === 'blank' ? 'blank' : 'refused', message: obstacle.message };
   }
-  if (!('code' in step.value)) return INTACT;
-  const { code, message } = step.value;
-  return code === 'blank' ? { code, message } : { code: 'refused', message };
-}
 
-const INTACT = { code: 'sound', message: 'the files are intact' } as const;
+  if (bad !== null) return { code: 'tail-will-be-cut', message: describeTornTail(bad) };
+  return { code: 'sound', message: 'the files are intact' };
+}
 
 const describeTornTail = ({ path, line, why, expected, isCut }: BadLine): string =>
   `${path}, line ${line}: ${why}${isCut ? '' : `. No note confirms entry ${expected}`}: the next start cuts from here on`;

@@ -1,6 +1,7 @@
 /**
- * Recovers a data directory at the start of a node. It reads and checks all files before it changes anything.
- * Everything that it keeps is synced before the node sends messages. FORMAT.md describes the cases.
+ * Recovers a data directory at the start of a node, in two phases. FORMAT.md describes the cases.
+ * 1. `readAndCheck` reads and checks all files, and changes nothing. So a directory that it refuses stays as it was.
+ * 2. `repair` removes what a crash has left behind, and syncs everything else before the node sends messages.
  */
 import { matchesCluster } from '../../identity/cluster-id.js';
 import { logIndex, term, type SnapshotMeta } from '../../raft/index.js';
@@ -35,7 +36,7 @@ import { RULES, type StorageRules } from '../rules.js';
 import { EntryCollector } from '../log/entry-collector.js';
 import type { LineReader } from '../log/evicted-lines.js';
 import { validateLog, repairLog, readSegments, reconcileWithSnapshot } from './log-recovery.js';
-import { LogScanner, type Scan } from '../log/log-scanner.js';
+import { LogScanner, type Scan, type SegmentFile } from '../log/log-scanner.js';
 import { LINE_FEED } from '../sealed-line.js';
 import { finishTruncation } from '../log/segments.js';
 import {
@@ -64,101 +65,127 @@ const QUOTE = 0x22;
 
 const BLANK: Blank = { code: 'blank', message: 'the directory has no data of a node yet' };
 
+/** The names in the data directory, and in its two subdirectories. */
+type FileNames = Record<'root' | 'log' | 'snapshots', readonly string[]>;
+
+/** The contents of a directory that has passed all checks. */
+interface CheckedDirectory {
+  readonly names: FileNames;
+  readonly identity: Identity;
+  readonly vote: Recovered['vote'];
+  readonly snapshots: FoundSnapshots;
+  readonly files: readonly SegmentFile[];
+  readonly scan: Scan;
+  /** The truncation of the log that a crash has interrupted, or null. */
+  readonly truncation: Truncation | null;
+}
+
 /**
  * Recovers the directory, or returns why it cannot be used. `reader` receives the lines of the snapshot. With `disk`,
- * older lines of the log are read again on demand, instead of staying in memory. A dry run keeps no
- * entries, so its caller must stop at the first operation that does not read.
+ * older lines of the log are read again on demand, instead of staying in memory.
  */
 export function* recover(
   expected: ExpectedIdentity,
   rules: StorageRules = RULES,
   reader: StateReader = NO_READER,
   disk?: LineReader,
-  isDryRun = false,
 ): Steps<Recovered | Refusal | Blank> {
   try {
-    return yield* recoverOrThrow(expected, rules, reader, disk, isDryRun);
+    const collector = new EntryCollector(disk, reader.isReadEarly);
+    const directory = yield* readAndCheck(expected, rules, reader, collector);
+    if (directory === 'blank') return BLANK;
+    return yield* repair(directory, collector, expected.name, rules);
   } catch (error) {
     if (error instanceof Refused) return error.refusal;
     throw error;
   }
 }
 
-function* recoverOrThrow(
+/** Runs only the checks of `recover`, and keeps no entries. Returns null if the directory has data and passes them. */
+export function* dryRunRecovery(expected: ExpectedIdentity): Steps<Refusal | Blank | null> {
+  try {
+    const directory = yield* readAndCheck(expected, RULES, NO_READER, null);
+    return directory === 'blank' ? BLANK : null;
+  } catch (error) {
+    if (error instanceof Refused) return error.refusal;
+    throw error;
+  }
+}
+
+/** The first phase. It yields only `list` and `read` operations. Throws `Refused` if the node must not start. */
+function* readAndCheck(
   expected: ExpectedIdentity,
   rules: StorageRules,
   reader: StateReader,
-  disk: LineReader | undefined,
-  isDryRun: boolean,
-): Steps<Recovered | Blank> {
+  collector: EntryCollector | null,
+): Steps<CheckedDirectory | 'blank'> {
   const root = yield* listDirectory('.');
   checkLayout(root);
-  if (root.includes(RESTORING)) {
-    throw new Refused({
-      code: 'unfinished-restore',
-      message: `${RESTORING}: a restore of this directory has failed or was interrupted. Run relevo restore again, or delete the directory to start this node empty.`,
-    });
-  }
-  // This file is read before the log, because this file and the log both advance while `inspect` reads the directory of
-  // a running node.
+  checkNoUnfinishedRestore(root);
+
+  // This file must be read before the log, because `inspect` also checks a running node. In the other order:
+  // 1. The scan finds that the log ends at entry 10.
+  // 2. The node appends and commits entry 11, and records that in this file.
+  // 3. `checkCommitted` reports that the intact log has lost an entry.
   const committedBytes = root.includes(COMMITTED) ? yield* readFile(COMMITTED) : null;
   const names = {
     root,
     log: yield* listDirectory(LOG),
     snapshots: yield* listDirectory(SNAPSHOTS),
   };
-  const remarks: string[] = [];
-  const identityBytes = yield* readFile(IDENTITY);
-  const identity = identityBytes && decodeIdentity(identityBytes);
-  const mismatch = identity && checkIdentity(identity, expected);
-  if (identity === null || mismatch !== null) {
-    // A directory that has never had a term or an entry has no data to protect, so a node with other settings may take
-    // the directory over.
-    const fileWithData = yield* findFileWithData(names.log, names.snapshots);
-    if (fileWithData === null) return BLANK;
-    throw mismatch ?? damageError(`${IDENTITY} is missing beside ${fileWithData}`);
-  }
-  if (identity.name !== expected.name) {
-    remarks.push(
-      `the node is called ${expected.name} now; its directory was made for ${identity.name}`,
-    );
-  }
-  const vote = yield* recoverVote(identity, names.log, names.snapshots);
+
+  const identity = yield* recoverIdentity(expected, names);
+  if (identity === 'blank') return 'blank';
+  const vote = yield* recoverVote(identity, names);
   const snapshots = yield* findSnapshot(names.snapshots, reader);
-  const snapshot = snapshots.newest;
-  const snapshotPosition = snapshot?.header.at ?? null;
-  // This file exists only if a crash has interrupted a truncation of the log.
-  const truncationBytes = yield* readFile(CUT);
-  const truncation = truncationBytes && readTruncation(truncationBytes);
-  const collector = new EntryCollector(disk, reader.isReadEarly);
+
+  const record = yield* readTruncationRecord();
+  const truncation = record.state === 'valid' ? record.truncation : null;
   const scanner = new LogScanner({
-    snapshot: snapshotPosition,
+    snapshot: snapshots.newest?.header.at ?? null,
     truncationFrom: truncation?.from ?? null,
-    collector: isDryRun ? null : collector,
+    collector,
     stateReader: reader,
   });
   const files = yield* readSegments(names.log, scanner, identity);
-  yield* checkSnapshotOwners(identity, snapshots);
-  if (truncationBytes !== null) checkTruncation(truncation, identity);
   const { scan } = scanner;
+
+  yield* checkSnapshotOwners(identity, snapshots);
+  checkTruncationRecord(record, identity);
   validateLog(scan, rules);
   checkSnapshotFitsLog(snapshots, scan);
-  const last = Math.max(scan.last.index, snapshot?.meta.index ?? 0);
+  const last = Math.max(scan.last.index, snapshots.newest?.meta.index ?? 0);
   if (committedBytes !== null) checkCommitted(committedBytes, identity, last);
-  // All checks have passed. The repairs rely on files that a killed process may have left only in the page cache.
-  yield* syncAll([], files, snapshot?.meta ?? null);
+
+  return { names, identity, vote, snapshots, files, scan, truncation };
+}
+
+/** The second phase. `collector` has the entries that the first phase has read. */
+function* repair(
+  { names, identity, vote, snapshots, files, scan, truncation }: CheckedDirectory,
+  collector: EntryCollector,
+  nodeName: string,
+  rules: StorageRules,
+): Steps<Recovered> {
+  const snapshot = snapshots.newest?.meta ?? null;
+  const position = snapshots.newest?.header.at ?? null;
+  const remarks: string[] = [];
+  if (identity.name !== nodeName) {
+    remarks.push(`the node is called ${nodeName} now; its directory was made for ${identity.name}`);
+  }
+
+  // The repairs rely on files that a killed process may have left only in the page cache.
+  yield* syncAll([], files, snapshot);
+
   yield* removeTempFiles(names);
   yield* repairLog(files, scan, rules, remarks);
   if (truncation !== null) yield* performAll(finishTruncation(rules));
-  const log = yield* reconcileWithSnapshot(
-    identity,
-    { scan, collector },
-    snapshotPosition,
-    rules,
-    remarks,
-  );
+  const log = yield* reconcileWithSnapshot(identity, { scan, collector }, position, rules, remarks);
   yield* removeUnusedSnapshots(snapshots, rules, remarks);
-  yield* syncAll([IDENTITY, VOTE], log.segments, snapshot?.meta ?? null);
+
+  // The node treats everything that it has recovered as durable.
+  yield* syncAll([IDENTITY, VOTE], log.segments, snapshot);
+
   const { base } = log.lines;
   return {
     identity,
@@ -167,26 +194,47 @@ function* recoverOrThrow(
     entries: log.lines.pieces.length === 0 ? [] : collector.entries,
     base: { index: logIndex(base.index), term: term(base.term) },
     commitIndex: logIndex(log.committed),
-    snapshot: snapshot?.meta ?? null,
-    snapshotHash: snapshot?.hash ?? null,
+    snapshot,
+    snapshotHash: snapshots.newest?.hash ?? null,
     remarks,
     log,
   };
 }
 
+function checkNoUnfinishedRestore(root: readonly string[]): void {
+  if (!root.includes(RESTORING)) return;
+  throw new Refused({
+    code: 'unfinished-restore',
+    message: `${RESTORING}: a restore of this directory has failed or was interrupted. Run relevo restore again, or delete the directory to start this node empty.`,
+  });
+}
+
+/** Returns the identity if it is the expected one. Otherwise the directory is blank, or is refused if it has data. */
+function* recoverIdentity(expected: ExpectedIdentity, names: FileNames): Steps<Identity | 'blank'> {
+  const bytes = yield* readFile(IDENTITY);
+  const identity = bytes && decodeIdentity(bytes);
+  const mismatch = identity && identityMismatch(identity, expected);
+  if (identity !== null && mismatch === null) return identity;
+
+  // A directory that has never had a term or an entry has no data to protect, so a node with other settings may take
+  // the directory over.
+  const fileWithData = yield* findFileWithData(names);
+  if (fileWithData === null) return 'blank';
+  throw mismatch ?? damageError(`${IDENTITY} is missing beside ${fileWithData}`);
+}
+
 /** Returns a file with a snapshot, an entry or a term, or null if there is none. */
-function* findFileWithData(
-  log: readonly string[],
-  snapshots: readonly string[],
-): Steps<string | null> {
+function* findFileWithData({ log, snapshots }: FileNames): Steps<string | null> {
   const snapshotName = snapshots.find((name) => numberInName(name) !== null);
   const segments = log.filter((name) => numberInName(name) !== null);
   let fileWithData = snapshotName === undefined ? null : `${SNAPSHOTS}/${snapshotName}`;
+
   for (const name of segments) {
     const bytes = yield* readFile(`${LOG}/${name}`);
     checkFormat(`${LOG}/${name}`, bytes);
     if (bytes !== null && holdsMoreThanHeader(bytes)) fileWithData ??= `${LOG}/${name}`;
   }
+
   const vote = yield* readFile(VOTE);
   if (vote !== null && readVote(vote)?.vote.term !== 0) fileWithData ??= VOTE;
   return fileWithData;
@@ -213,7 +261,7 @@ function decodeIdentity(bytes: Uint8Array): Identity {
 }
 
 /** Returns a refusal if the directory belongs to another cluster or node, and otherwise null. */
-function checkIdentity(identity: Identity, expected: ExpectedIdentity): Refused | null {
+function identityMismatch(identity: Identity, expected: ExpectedIdentity): Refused | null {
   if (!matchesCluster(identity.clusterId, expected.clusterId)) {
     return new Refused({
       code: 'other-cluster',
@@ -229,11 +277,7 @@ function checkIdentity(identity: Identity, expected: ExpectedIdentity): Refused 
   return null;
 }
 
-function* recoverVote(
-  identity: Identity,
-  log: readonly string[],
-  snapshots: readonly string[],
-): Steps<Recovered['vote']> {
+function* recoverVote(identity: Identity, { log, snapshots }: FileNames): Steps<Recovered['vote']> {
   const bytes = yield* readFile(VOTE);
   if (bytes === null) {
     const withoutLog = snapshots.length > 0 ? SNAPSHOTS : IDENTITY;
@@ -243,6 +287,7 @@ function* recoverVote(
       message: `${VOTE} is missing beside ${beside}: the node may have voted, and must not vote twice. ${RESTORE_ADVICE}`,
     });
   }
+
   checkFormat(VOTE, bytes);
   const found = readVote(bytes);
   if (found === null)
@@ -270,6 +315,7 @@ function* findSnapshot(names: readonly string[], reader: StateReader): Steps<Fou
     if (damaged !== null) break;
     damaged = { index, why: contents };
   }
+
   if (damaged !== null) throw damageError(`${snapshotPath(damaged.index)}: ${damaged.why}`);
   return { newest: null, damaged: null, older: [] };
 }
@@ -279,15 +325,30 @@ function* readSnapshot(index: number, stateReader: StateReader): Steps<SnapshotC
   const reader = new SnapshotReader(stateReader);
   yield* readParts(snapshotPath(index), (part) => reader.feed(part));
   const contents = reader.finish();
+
   refuseFormat(snapshotPath(index), reader.formatProblem);
   if (typeof contents === 'string' || contents.header.at.index === index) return contents;
   return `line 1 says that it has index ${contents.header.at.index}`;
 }
 
-function checkTruncation(truncation: Truncation | null, identity: Identity): void {
-  if (truncation === null)
+/** The file `CUT`. It exists only if a crash has interrupted a truncation of the log. */
+type TruncationRecord =
+  | { readonly state: 'absent' }
+  | { readonly state: 'damaged' }
+  | { readonly state: 'valid'; readonly truncation: Truncation };
+
+function* readTruncationRecord(): Steps<TruncationRecord> {
+  const bytes = yield* readFile(CUT);
+  if (bytes === null) return { state: 'absent' };
+
+  const truncation = readTruncation(bytes);
+  return truncation === null ? { state: 'damaged' } : { state: 'valid', truncation };
+}
+
+function checkTruncationRecord(record: TruncationRecord, identity: Identity): void {
+  if (record.state === 'damaged')
     throw damageError(`${CUT}, line 1: it is not a truncation record with a correct checksum`);
-  checkOwner(CUT, truncation.owner, identity);
+  if (record.state === 'valid') checkOwner(CUT, record.truncation.owner, identity);
 }
 
 function* checkSnapshotOwners(identity: Identity, { newest, older }: FoundSnapshots): Steps<void> {
@@ -306,6 +367,7 @@ function checkSnapshotFitsLog({ newest, damaged }: FoundSnapshots, scan: Scan): 
   if (damaged !== null && (newest === null || last.index < damaged.index)) {
     throw damageError(`${snapshotPath(damaged.index)}: ${damaged.why}`);
   }
+
   const index = newest?.header.at.index ?? 0;
   if (base.index > index) {
     const snapshotText =
@@ -316,9 +378,7 @@ function checkSnapshotFitsLog({ newest, damaged }: FoundSnapshots, scan: Scan): 
   }
 }
 
-function* removeTempFiles(
-  names: Record<'root' | 'log' | 'snapshots', readonly string[]>,
-): Steps<void> {
+function* removeTempFiles(names: FileNames): Steps<void> {
   const paths = [
     ...names.root,
     ...names.log.map((name) => `${LOG}/${name}`),

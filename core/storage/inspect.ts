@@ -5,10 +5,10 @@
  */
 import { nodeId, type Membership } from '../raft/index.js';
 import { SnapshotReader, NO_READER } from './snapshot/snapshot-file.js';
-import { crc32, hex, CHECKSUM_DIGITS } from './crc32.js';
+import { crc32, hex } from './crc32.js';
 import { readTruncation, readIdentity, readVote } from './metadata-files.js';
 import type { ChainPosition, Note } from './log/log-state.js';
-import { extractContent, parseBody } from './log/entry-line.js';
+import { extractContent, parseBody, readChain, readTerm } from './log/entry-line.js';
 import { LINE_FEED, startsWith } from './sealed-line.js';
 import { readNote } from './log/notes-and-headers.js';
 import {
@@ -29,6 +29,7 @@ import {
   LogScanner,
   type BadLine,
   type Scan,
+  type SegmentFile,
   isDamaged,
 } from './log/log-scanner.js';
 import { listDirectory, readFile, readParts, type Steps } from './disk/steps.js';
@@ -59,18 +60,32 @@ export interface InspectedNote extends Note {
   readonly line: number;
 }
 
-export interface InspectedSnapshot {
+export type InspectedSnapshot = ValidSnapshot | DamagedSnapshot;
+
+interface SnapshotFile {
   readonly path: string;
   readonly index: number;
   readonly size: number;
   /** CRC-32 of the whole file. */
   readonly checksum: string;
-  /** This field and the next three come from the header. If the file is damaged, they are null and `fault` says why. */
-  readonly clusterId: string | null;
-  readonly term: number | null;
-  readonly chain: string | null;
-  readonly membership: Membership | null;
-  readonly fault: string | null;
+}
+
+/** A valid file, with the fields of its header. */
+interface ValidSnapshot extends SnapshotFile {
+  readonly clusterId: string;
+  readonly term: number;
+  readonly chain: string;
+  readonly membership: Membership;
+  readonly fault: null;
+}
+
+/** `fault` says why the file is damaged. The nulls give each snapshot the same fields in the output of `--json`. */
+interface DamagedSnapshot extends SnapshotFile {
+  readonly clusterId: null;
+  readonly term: null;
+  readonly chain: null;
+  readonly membership: null;
+  readonly fault: string;
 }
 
 export interface InspectedSegment {
@@ -116,6 +131,9 @@ export interface Inspection {
 /**
  * Inspects a directory, and returns at most `linesMax` entries and as many notes.
  * It yields only `list` and `read` operations. Throws `Refused` if a file has another format.
+ *
+ * `reader` receives the lines of every snapshot, the newest first. Then it gets a call of `begin`, and the commands of
+ * the log.
  */
 export function* inspect(linesMax = Infinity, reader = NO_READER): Steps<Inspection> {
   checkLayout(yield* listDirectory('.'));
@@ -124,24 +142,26 @@ export function* inspect(linesMax = Infinity, reader = NO_READER): Steps<Inspect
   checkFormat(IDENTITY, identityBytes);
   checkFormat(VOTE, voteBytes);
   const identity = identityBytes === null ? null : readIdentity(identityBytes);
+
   const snapshots: InspectedSnapshot[] = [];
   for (const index of parseFileNumbers(yield* listDirectory(SNAPSHOTS)).reverse()) {
     snapshots.push(yield* inspectSnapshot(index, reader));
   }
-  // The lines of a damaged snapshot must not count.
+  // The reader has seen the lines of all snapshots, even of damaged ones. This call declares those lines invalid.
   reader.begin?.();
-  const newestValid = snapshots.find(({ fault }) => fault === null);
+
+  const newestValid = snapshots.find((snapshot) => snapshot.fault === null);
   const truncationBytes = yield* readFile(CUT);
-  const truncationFrom =
-    truncationBytes === null ? null : (readTruncation(truncationBytes)?.from ?? null);
+  const truncation = truncationBytes === null ? null : readTruncation(truncationBytes);
   const scanner = new LogScanner({
-    snapshot: snapshotPosition(newestValid),
-    truncationFrom,
+    snapshot: newestValid === undefined ? null : snapshotPosition(newestValid),
+    truncationFrom: truncation?.from ?? null,
     collector: null,
     stateReader: reader,
   });
   const log = yield* inspectLog(scanner, linesMax);
   const { scan } = scanner;
+
   return {
     identity,
     vote: voteBytes === null ? null : (readVote(voteBytes)?.vote ?? null),
@@ -162,10 +182,8 @@ export function* readState(index: number, reader: StateReader): Steps<void> {
   yield* readParts(snapshotPath(index), (part) => snapshot.feed(part));
 }
 
-function snapshotPosition(snapshot: InspectedSnapshot | undefined): ChainPosition | null {
-  if (snapshot === undefined || snapshot.term === null || snapshot.chain === null) return null;
-  const chain = Number.parseInt(snapshot.chain, 16);
-  return { index: snapshot.index, term: snapshot.term, chain };
+function snapshotPosition({ index, term, chain }: ValidSnapshot): ChainPosition {
+  return { index, term, chain: Number.parseInt(chain, 16) };
 }
 
 function* inspectSnapshot(index: number, stateReader: StateReader): Steps<InspectedSnapshot> {
@@ -178,15 +196,19 @@ function* inspectSnapshot(index: number, stateReader: StateReader): Steps<Inspec
   });
   const contents = reader.finish();
   refuseFormat(path, reader.formatProblem);
+
   const file = { path, index, size: size ?? 0, checksum: hex(crc) };
-  const noHeader = { clusterId: null, term: null, chain: null, membership: null };
-  if (typeof contents === 'string') return { ...file, ...noHeader, fault: contents };
+  if (typeof contents === 'string') return damagedSnapshot(file, contents);
   const { clusterId, at, membership } = contents.header;
-  if (at.index !== index) return { ...file, ...noHeader, fault: `it has index ${at.index}` };
-  const chain = hex(at.chain);
-  return { ...file, clusterId, term: at.term, chain, membership, fault: null };
+  if (at.index !== index) return damagedSnapshot(file, `it has index ${at.index}`);
+  return { ...file, clusterId, term: at.term, chain: hex(at.chain), membership, fault: null };
 }
 
+function damagedSnapshot(file: SnapshotFile, fault: string): DamagedSnapshot {
+  return { ...file, clusterId: null, term: null, chain: null, membership: null, fault };
+}
+
+/** Passes each file of the log to `scanner`, and keeps the newest `linesMax` entries and notes. */
 function* inspectLog(
   scanner: LogScanner,
   linesMax: number,
@@ -195,26 +217,20 @@ function* inspectLog(
   let segments: InspectedSegment[] = [];
   let entries: InspectedEntry[] = [];
   let notes: InspectedNote[] = [];
+
   for (const first of parseFileNumbers(yield* listDirectory(LOG))) {
-    const path = segmentPath(first);
-    const bytes = yield* readFile(path);
+    const bytes = yield* readFile(segmentPath(first));
     if (bytes === null) continue;
+
     scanner.add({ first, bytes });
     if (scan.segments[0]?.first === first) {
       // The log begins here, so a snapshot has replaced the earlier files.
       segments = segments.map((segment) => ({ ...segment, validBytes: 0 }));
-      [entries, notes] = [[], []];
+      entries = [];
+      notes = [];
     }
-    const validBytes = scan.segments.findLast((each) => each.first === first)?.size ?? 0;
-    const owner = readSegmentHeader(bytes)?.owner ?? null;
-    const segment = {
-      path,
-      size: bytes.length,
-      checksum: hex(crc32(bytes)),
-      owner,
-      first,
-      validBytes,
-    };
+
+    const segment = describeSegment({ first, bytes }, scan);
     segments.push(segment);
     for (const line of parseLines(segment, bytes, scan, scan.last.index - linesMax)) {
       if ('index' in line) entries.push(line);
@@ -222,9 +238,22 @@ function* inspectLog(
     }
     for (const lines of [entries, notes]) lines.splice(0, lines.length - linesMax);
   }
+
   // A later file may record these entries as synced or committed.
   entries = entries.map((entry) => ({ ...entry, status: classifyEntry(entry.index, scan) }));
   return { segments, entries, notes };
+}
+
+/** `scan` must already include the file. */
+function describeSegment({ first, bytes }: SegmentFile, scan: Scan): InspectedSegment {
+  return {
+    path: segmentPath(first),
+    size: bytes.length,
+    checksum: hex(crc32(bytes)),
+    owner: readSegmentHeader(bytes)?.owner ?? null,
+    first,
+    validBytes: scan.segments.findLast((each) => each.first === first)?.size ?? 0,
+  };
 }
 
 /**
@@ -238,8 +267,7 @@ export function* readEntries(
   if (segment.validBytes === 0) return [];
   const bytes = (yield* readFile(segment.path))?.subarray(0, segment.size);
   if (bytes === undefined || hex(crc32(bytes)) !== segment.checksum) return null;
-  const progress = { committed: inspection.committed, synced: inspection.synced };
-  return withoutNotes(parseLines(segment, bytes, progress, 0));
+  return withoutNotes(parseLines(segment, bytes, inspection, 0));
 }
 
 function* withoutNotes(lines: Iterable<InspectedEntry | InspectedNote>): Iterable<InspectedEntry> {
@@ -261,15 +289,19 @@ function* parseLines(
   let index = first - 1;
   for (let start = 0, line = 1; start < validBytes; line++) {
     const end = bytes.indexOf(LINE_FEED, start);
-    if (!startsWith(bytes, start, ENTRY_START)) {
-      const note = line > 1 && index >= after ? readNote(bytes, start, end) : null;
-      if (note !== null) yield { ...note, path, line };
-    } else if (++index > after) {
+    const isHeader = line === 1;
+    const isEntry = startsWith(bytes, start, ENTRY_START);
+    if (isEntry) index += 1;
+
+    if (isEntry && index > after) {
       const text = decoder.decode(bytes.subarray(start, end));
-      const term = Number(/"term":(\d+)/.exec(text)?.[1]);
+      const term = readTerm(bytes, start);
       const kind = parseBody(extractContent(text))?.kind ?? 'command';
-      const chain = text.slice(0, -'"}'.length).slice(-CHECKSUM_DIGITS);
+      const chain = hex(readChain(bytes, end + 1));
       yield { index, term, kind, status: classifyEntry(index, progress), chain, path, line, text };
+    } else if (!isEntry && !isHeader && index >= after) {
+      const note = readNote(bytes, start, end);
+      if (note !== null) yield { ...note, path, line };
     }
     start = end + 1;
   }
@@ -293,5 +325,7 @@ function* findVerdict(identity: Identity | null, { bad }: Scan): Steps<Inspectio
   return { code: 'sound', message: 'the files are intact' };
 }
 
-const describeTornTail = ({ path, line, why, expected, isCut }: BadLine): string =>
-  `${path}, line ${line}: ${why}${isCut ? '' : `. No note confirms entry ${expected}`}: the next start cuts from here on`;
+function describeTornTail({ path, line, why, expected, isCut }: BadLine): string {
+  const reason = isCut ? why : `${why}. No note confirms entry ${expected}`;
+  return `${path}, line ${line}: ${reason}: the next start cuts from here on`;
+}

@@ -53,8 +53,8 @@ export interface LogProgress {
   committed: number;
   /** The newest note that was given to the disk. */
   noted: Note;
-  /** The last entry of the write in progress that was not truncated meanwhile, or null if there is no write. */
-  writing: number | null;
+  /** The value that `durable` gets when the write in progress ends, or null if there is no write. */
+  durableAfterWrite: number | null;
   /** The time at which a note is written without entries, in milliseconds, or null if no note is due. */
   noteAt: number | null;
   now: number;

@@ -3,6 +3,9 @@
  * `#flush` submits their lines with a sync. At most one write is in progress. Entries that arrive meanwhile share the
  * next write and its sync (group commit).
  *
+ * Three indexes follow an entry on its way: it is in memory (`cache.last`), then given to the disk (`submitted`), and
+ * then synced (`durable`). Only a durable entry may be acknowledged.
+ *
  * The log consists of files called segments. Notes are lines between the entries that record how far the log
  * was synced. Recovery needs the notes to tell damage from a write that a crash interrupted.
  */
@@ -82,8 +85,12 @@ export class LogWriter {
   /** When a note must be written alone, or Infinity. */
   get deadline(): number {
     // While a write is in progress, the note waits for the end of that write.
-    const { writing, noteAt } = this.#progress;
-    return writing === null ? (noteAt ?? Infinity) : Infinity;
+    if (this.#isWriting) return Infinity;
+    return this.#progress.noteAt ?? Infinity;
+  }
+
+  get #isWriting(): boolean {
+    return this.#progress.durableAfterWrite !== null;
   }
 
   append(entries: readonly Entry[]): void {
@@ -102,6 +109,7 @@ export class LogWriter {
       );
     }
     if (from > this.cache.last.index) return;
+
     this.cache.truncate(from);
     this.#markers = this.#markers.filter((marker) => marker < from);
     if (from <= this.#progress.submitted) {
@@ -110,14 +118,20 @@ export class LogWriter {
         planTruncation(this.#owner, this.#segments, from, this.#rules),
       );
     }
+
     const progress = this.#progress;
     progress.submitted = Math.min(progress.submitted, from - 1);
     progress.durable = Math.min(progress.durable, from - 1);
-    if (progress.writing !== null) {
-      progress.writing = this.#rules.reportsAfterCut(progress.writing, from);
-    }
     // Notes about removed entries came after these entries in the file, so these notes are removed too.
     progress.noted = { ...progress.noted, synced: Math.min(progress.noted.synced, from - 1) };
+
+    // A write in progress must report no index from `from` on (rule 23 in core/raft/README.md). Otherwise:
+    // 1. A write of entries 5 to 7 begins.
+    // 2. A new leader replaces entries 6 and 7. The new entries wait in memory for the next write.
+    // 3. The first write ends and reports index 7. The new entries count as durable, but a crash would lose them.
+    if (progress.durableAfterWrite !== null) {
+      progress.durableAfterWrite = this.#rules.reportsAfterCut(progress.durableAfterWrite, from);
+    }
   }
 
   noteCommit(index: number): void {
@@ -136,16 +150,19 @@ export class LogWriter {
     const progress = this.#progress;
     progress.now = now;
     if (now < this.deadline || this.corked) return;
+
     progress.noteAt = null;
     const note = this.#nextNote();
     const active = this.#segments.at(-1);
     if (note === null || active === undefined) return;
+
     const data = encodeNote(note);
     // A higher synced index must survive a power failure. A higher commit index alone is not worth a sync.
     const op = note.synced > progress.noted.synced ? 'append-sync' : 'append';
     const path = segmentPath(active.first);
-    // This marks a write as in progress, but a write that makes no further entry durable.
-    progress.writing = progress.durable;
+
+    // A note makes no further entry durable.
+    progress.durableAfterWrite = progress.durable;
     progress.unsynced = op === 'append';
     this.#requests.submit('log', { op, path, size: active.size, data }, { for: 'log-write' });
     active.size += data.length;
@@ -155,11 +172,13 @@ export class LogWriter {
   /** Handles the end of a write, and starts the next write. Returns the last entry that became durable, or null. */
   onWritten(now: number): ChainPosition | null {
     const progress = this.#progress;
-    const last = progress.writing ?? 0;
+    const last = progress.durableAfterWrite ?? progress.durable;
     progress.now = now;
-    progress.writing = null;
+    progress.durableAfterWrite = null;
+
     const position = last > progress.durable ? this.cache.position(last) : null;
     progress.durable = Math.max(progress.durable, last);
+
     this.#flush();
     this.#scheduleNote();
     return position;
@@ -174,9 +193,11 @@ export class LogWriter {
       this.#rules,
     );
     this.#requests.submitAll('log', operations);
+
     this.#segments = [segment];
     this.cache.reset(after);
     this.#markers = [];
+
     const { index } = after;
     this.#progress = {
       ...this.#progress,
@@ -184,9 +205,8 @@ export class LogWriter {
       submitted: index,
       committed: index,
       noted: { synced: index, committed: index },
-      // A write in progress belongs to the old log. With index 0, the completion of that write reports no entry as
-      // durable.
-      writing: this.#progress.writing === null ? null : 0,
+      // A write in progress belongs to the old log, so it makes no further entry durable.
+      durableAfterWrite: this.#isWriting ? index : null,
       noteAt: null,
     };
   }
@@ -201,6 +221,7 @@ export class LogWriter {
       operations.push({ op: 'remove', path: segmentPath(oldest.first) });
     }
     if (operations.length > 0) operations.push(...syncDirectory(LOG, this.#rules));
+
     // The eviction may read a line from a file, so the eviction must come before the removal.
     this.cache.evict(upTo);
     this.#requests.submitAll('log', operations);
@@ -219,6 +240,7 @@ export class LogWriter {
   indexBeforeTail(last: number, bytesMax: number): number {
     let [index, bytesLeft] = this.cache.measureTail(last, bytesMax);
     if (index > this.cache.evicted || this.#requests.disk.readNow === undefined) return index;
+
     // All lines in memory fit, so the count continues with the evicted lines.
     for (const { first, offsets, size } of this.#segments.toReversed()) {
       for (; index >= first; index--) {
@@ -262,7 +284,7 @@ export class LogWriter {
 
   #scheduleNote(): void {
     const progress = this.#progress;
-    if (progress.writing !== null || progress.noteAt !== null || this.#nextNote() === null) return;
+    if (this.#isWriting || progress.noteAt !== null || this.#nextNote() === null) return;
     progress.noteAt = progress.now + NOTE_DELAY_MS;
   }
 
@@ -270,56 +292,78 @@ export class LogWriter {
   #flush(): void {
     const progress = this.#progress;
     const last = this.cache.last.index;
-    if (this.corked || progress.writing !== null || progress.submitted === last) return;
+    if (this.corked || this.#isWriting || progress.submitted === last) return;
+
     const note = this.#nextNote();
-    const operations: DiskOperation[] = [];
     let prefix: Uint8Array[] = [];
     if (note !== null) {
       prefix = [encodeNote(note)];
       progress.noted = note;
     }
     progress.noteAt = null;
+
+    const operations: DiskOperation[] = [];
     while (progress.submitted < last) {
       operations.push(...this.#fillSegment(prefix));
       prefix = [];
     }
-    progress.writing = last;
+
+    progress.durableAfterWrite = last;
     this.#requests.submitAll('log', operations, { for: 'log-write' });
   }
 
   /** Plans the write of `prefix` and of the entries that fit into one segment. Starts a new segment if necessary. */
   #fillSegment(prefix: readonly Uint8Array[]): DiskOperation[] {
     const after = this.cache.position(this.#progress.submitted);
+    const active = this.#segments.at(-1);
+    if (active === undefined || this.#needsNewSegment(active))
+      return this.#startSegment(after, prefix);
+    return [this.#planAppend(active, active.size, after, prefix)];
+  }
+
+  /** Plans a new segment with its header, `prefix`, and the first entries that follow `after`. */
+  #startSegment(after: ChainPosition, prefix: readonly Uint8Array[]): DiskOperation[] {
     const operations: DiskOperation[] = [];
-    let active = this.#segments.at(-1);
-    let parts = prefix;
-    let start = active?.size ?? 0;
-    const isNew = active === undefined || this.#needsNewSegment(active);
-    if (active === undefined || isNew) {
-      // The header of a segment confirms all entries before it, so the previous segment must be synced completely.
-      if (active !== undefined && this.#progress.unsynced) {
-        operations.push({ op: 'sync', path: segmentPath(active.first) });
-      }
-      const created = newSegment(this.#owner, after);
-      active = created.segment;
-      parts = [created.header, ...prefix];
-      start = 0;
-      this.#segments.push(active);
+    const previous = this.#segments.at(-1);
+    // The header of a segment confirms all entries before it, so the previous segment must be synced completely.
+    if (previous !== undefined && this.#progress.unsynced) {
+      operations.push({ op: 'sync', path: segmentPath(previous.first) });
     }
+
+    const { segment, header } = newSegment(this.#owner, after);
+    this.#segments.push(segment);
+    operations.push(this.#planAppend(segment, 0, after, [header, ...prefix]));
+    operations.push(...syncDirectory(LOG, this.#rules));
+    return operations;
+  }
+
+  /**
+   * Plans one append to a file that has `fileBytes` so far: `prefix`, and the entries that follow `after`, as far as
+   * they fit. These entries then count as submitted.
+   */
+  #planAppend(
+    segment: Segment,
+    fileBytes: number,
+    after: ChainPosition,
+    prefix: readonly Uint8Array[],
+  ): DiskOperation {
+    // The append ends at the next marker, because a new segment may start there.
     if (this.#markers[0] === after.index) this.#markers.shift();
-    const offset = parts.reduce((size, part) => size + part.length, start);
+    const first = after.index + 1;
     const last = Math.min(this.cache.last.index, this.#markers[0] ?? Infinity);
+
+    const offset = prefix.reduce((size, part) => size + part.length, fileBytes);
     // Every segment gets at least one entry, even if its header and its note already fill it.
     const limit = Math.max(this.#segmentBytes, offset + 1);
-    const lastFitting = this.cache.layOut(after.index + 1, last, offset, limit, active.offsets);
-    const data = this.cache.lines(after.index + 1, lastFitting, parts);
-    active.size = start + data.length;
+    const lastFitting = this.cache.layOut(first, last, offset, limit, segment.offsets);
+    const data = this.cache.lines(first, lastFitting, prefix);
+
+    segment.size = fileBytes + data.length;
     this.#progress.submitted = lastFitting;
     this.#progress.unsynced = false;
+
     const op = this.#rules.syncsBeforeReporting() ? 'append-sync' : 'append';
-    operations.push({ op, path: segmentPath(active.first), size: start, data });
-    if (isNew) operations.push(...syncDirectory(LOG, this.#rules));
-    return operations;
+    return { op, path: segmentPath(segment.first), size: fileBytes, data };
   }
 
   #needsNewSegment(active: Segment): boolean {
@@ -334,7 +378,7 @@ export class LogWriter {
     this.cache.checkInvariants();
     this.#checkSegments(snapshotIndex);
 
-    const { durable, submitted, committed, noted, writing } = this.#progress;
+    const { durable, submitted, committed, noted, durableAfterWrite } = this.#progress;
     const last = this.cache.last.index;
     check('only durable lines are evicted', this.cache.evicted <= durable);
     check('durable <= submitted <= last', durable <= submitted && submitted <= last);
@@ -343,7 +387,7 @@ export class LogWriter {
     checkEqual(
       'a submitted entry is durable or being written',
       submitted,
-      Math.max(durable, writing ?? 0),
+      Math.max(durable, durableAfterWrite ?? 0),
     );
     checkAscending('the markers are in the unwritten part of the log', [
       submitted - 1,
@@ -352,15 +396,14 @@ export class LogWriter {
     ]);
     if (this.#requests.stopped) return;
 
-    const isWriting = writing !== null;
     checkEqual(
       'the disk has the one write of the log',
       this.#requests.count('log-write'),
-      Number(isWriting),
+      Number(this.#isWriting),
     );
     check(
       'entries wait only for a write or a cork',
-      submitted === last || isWriting || this.corked,
+      submitted === last || this.#isWriting || this.corked,
     );
   }
 

@@ -169,7 +169,7 @@ function initialProgress(last: number, committed: number, noted: number): LogPro
     submitted: last,
     committed,
     noted: { synced: noted, committed: Math.min(noted, committed) },
-    writing: null,
+    durableAfterWrite: null,
     noteAt: null,
     now: 0,
     unsynced: false,

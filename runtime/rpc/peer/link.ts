@@ -3,6 +3,12 @@
  *
  * The first reconnect also shows whether the peer's process is gone: the port is closed, or a new process answers. A
  * follower that has lost its leader in this way starts an election without waiting for a timeout.
+ *
+ * Until it is closed, a link moves through three phases:
+ * - Connecting: attempts alternate with a backoff, until the peer answers the greeting.
+ * - Connected: messages are sent. If the stream breaks, the diagnosis begins.
+ * - Diagnosing: the link redials at once, and then reports `lost` with what it has learned. If the peer has answered,
+ *   the link is connected again. Otherwise it is connecting.
  */
 import { status } from '@grpc/grpc-js';
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
@@ -78,24 +84,31 @@ const DEFAULTS: Required<PeerLinkOptions> = {
 const QUICK_RETRIES = 5;
 const QUICK_RETRY_DELAY_MS = 5;
 
+/** What the redial has shown about a lost stream. With `unknown`, the peer's process may still run. */
+type LossCause = 'port-closed' | 'restarted' | 'unknown';
+
 export class PeerLink {
   readonly #addresses: () => readonly string[];
   readonly #greeting: () => PeerGreeting;
   readonly #events: PeerLinkEvents;
   readonly #options: Required<PeerLinkOptions>;
   readonly #timeout: ConnectTimeout;
+
+  /** The stream of the current attempt or connection. It is null between attempts, and after `close`. */
   #stream: MessageStream<PeerFrame> | null = null;
   #reconnectTimer: NodeJS.Timeout | undefined;
   #isClosed = false;
   /** The size of the messages that are not encoded yet. */
   #queuedBytes = 0;
-  /** The number of consecutive failed attempts. */
+
+  /** The number of consecutive failed attempts. It selects the address and the backoff, and limits quick retries. */
   #failureCount = 0;
-  /** The error of the lost stream while a reconnect looks for the cause, and null otherwise. */
-  #lossMessage: string | null = null;
+  /** The error of the lost stream while the link is diagnosing, and null otherwise. */
+  #unreportedLoss: string | null = null;
   #lastIncarnation: string | null = null;
   /** The address at which the peer last answered, or '' to begin with the first address. */
   #lastAddress = '';
+  /** The rejection that was reported last, or '' if there was none since the last connection. */
   #lastRejection = '';
   #lastFailure: DialFailure | null = null;
 
@@ -142,6 +155,7 @@ export class PeerLink {
     // A message of any size can be sent while the link is at most half full.
     const countedBytes = Math.min(bytes, pendingBytesMax / 2);
     if (!stream?.isGreeted || this.pendingBytes + countedBytes > pendingBytesMax) return false;
+
     this.#queuedBytes += bytes;
     stream.sendOne(message);
     return true;
@@ -169,16 +183,14 @@ export class PeerLink {
   #connect(): void {
     const ours = this.#greeting();
     const { identity, names } = this.#options;
-    const addresses = this.#addresses();
-    const lastIndex = addresses.indexOf(this.#lastAddress);
-    // Begin with the address that worked last, and move to the next address after each failure.
-    const address = addresses[(Math.max(0, lastIndex) + this.#failureCount) % addresses.length];
+    const address = this.#nextAddress();
     if (address === undefined) {
       // No address is known yet. This node learns an address when the peer connects to this node.
       this.#failureCount += 1;
       this.#reconnectAfter(backoffMs(this.#failureCount, this.#options));
       return;
     }
+
     const tls = peerTlsOptions(identity, ours.toNodeId);
     const stream = dialStream<PeerFrame>(
       { address, path: PEER_PATH, names, tls, timeout: this.#timeout },
@@ -197,8 +209,16 @@ export class PeerLink {
         ended: (reason) => this.#handleEnd(streamEnd(address, reason)),
       },
     );
+
     this.#stream = stream;
     stream.push(encodePeerGreeting(ours));
+  }
+
+  /** Begins with the address that worked last, and moves to the next address after each failure. */
+  #nextAddress(): string | undefined {
+    const addresses = this.#addresses();
+    const start = Math.max(0, addresses.indexOf(this.#lastAddress));
+    return addresses[(start + this.#failureCount) % addresses.length];
   }
 
   /** A peer sends only its greeting on this stream. */
@@ -211,61 +231,102 @@ export class PeerLink {
       stream.lose({ code: status.INTERNAL, details });
       return;
     }
+
     const mismatch = greetingMismatch(theirs, ours);
     if (mismatch !== null) {
       this.#disconnect();
-      this.#recordFailure(mismatch, true);
-      this.#handleRejection(mismatch, false);
+      this.#recordFailure({ message: mismatch, rejected: true, timedOut: false });
+      this.#reportLoss('unknown');
+      this.#handleRejection(mismatch, { isNoMember: false });
       return;
     }
-    const previous = this.#lastIncarnation;
+
+    const hasRestarted =
+      this.#lastIncarnation !== null && this.#lastIncarnation !== theirs.incarnation;
     this.#lastIncarnation = theirs.incarnation;
     this.#failureCount = 0;
     this.#lastFailure = null;
     this.#lastRejection = '';
     stream.greeted('node', theirs.name);
-    this.#reportLoss(false, previous !== null && previous !== theirs.incarnation);
+
+    this.#reportLoss(hasRestarted ? 'restarted' : 'unknown');
     if (!this.#isClosed) this.#events.connected(theirs);
   }
 
   #handleEnd(end: StreamEnd): void {
     const wasConnected = this.connected;
     this.#disconnect();
-    if (wasConnected) {
-      this.#lossMessage = end.message;
-      this.#connect();
-      return;
-    }
-    this.#recordFailure(end.message, end.rejected, end.timedOut);
-    if (this.#lossMessage !== null && !isConclusive(end) && this.#failureCount < QUICK_RETRIES) {
-      // While a process dies, it may reset a connection before its port is closed. So try again.
+
+    if (wasConnected) this.#beginDiagnosis(end);
+    else if (this.#unreportedLoss !== null) this.#handleFailedRedial(end);
+    else this.#handleFailedAttempt(end);
+  }
+
+  #beginDiagnosis(end: StreamEnd): void {
+    this.#unreportedLoss = end.message;
+    this.#connect();
+  }
+
+  /**
+   * Continues or ends the diagnosis. One redial is not always enough:
+   * 1. The leader's process dies, and the stream breaks.
+   * 2. The redial arrives before the port is closed. It is reset, which proves nothing.
+   * 3. A few milliseconds later, a quick retry finds the port closed. So the election need not wait for a timeout.
+   */
+  #handleFailedRedial(end: StreamEnd): void {
+    this.#recordFailure(end);
+    if (!isConclusive(end) && this.#failureCount < QUICK_RETRIES) {
       this.#reconnectAfter(QUICK_RETRY_DELAY_MS);
       return;
     }
-    const hasProcessEnded = this.#lossMessage !== null && end.refused;
-    this.#reportLoss(end.refused, false);
-    if (end.rejected) this.#handleRejection(end.message, end.code === NO_MEMBER);
-    // Each attempt builds a channel, which would delay the election. A restarted peer ends this wait (`reconnectNow`).
-    else if (hasProcessEnded) this.#reconnectAfter(this.#options.backoffMaxMs);
+
+    if (end.refused) {
+      this.#reportLoss('port-closed');
+      // Each attempt builds a channel, which would delay the election. A restarted peer ends this wait through
+      // `reconnectNow`.
+      this.#reconnectAfter(this.#options.backoffMaxMs);
+    } else {
+      this.#reportLoss('unknown');
+      this.#backOff(end);
+    }
+  }
+
+  #handleFailedAttempt(end: StreamEnd): void {
+    this.#recordFailure(end);
+    this.#backOff(end);
+  }
+
+  #backOff(end: StreamEnd): void {
+    if (end.rejected) this.#handleRejection(end.message, { isNoMember: end.code === NO_MEMBER });
     else this.#reconnectAfter(backoffMs(this.#failureCount, this.#options));
   }
 
-  #recordFailure(message: string, isRejection: boolean, isTimeout = false): void {
+  #recordFailure(end: Pick<StreamEnd, 'message' | 'rejected' | 'timedOut'>): void {
     this.#failureCount += 1;
-    this.#lastFailure = { message, isRejection, isTimeout, count: this.#failureCount };
+    this.#lastFailure = {
+      message: end.message,
+      isRejection: end.rejected,
+      isTimeout: end.timedOut,
+      count: this.#failureCount,
+    };
   }
 
-  /** Emits `lost` if a broken stream has not been reported yet. Otherwise it does nothing. */
-  #reportLoss(redialRefused: boolean, newIncarnation: boolean): void {
-    const message = this.#lossMessage;
+  /** Ends the diagnosis, and emits `lost`. In another phase, it does nothing. */
+  #reportLoss(cause: LossCause): void {
+    const message = this.#unreportedLoss;
     if (message === null) return;
-    this.#lossMessage = null;
-    this.#events.lost({ redialRefused, newIncarnation, message });
+
+    this.#unreportedLoss = null;
+    this.#events.lost({
+      redialRefused: cause === 'port-closed',
+      newIncarnation: cause === 'restarted',
+      message,
+    });
   }
 
-  #handleRejection(message: string, isNoMember: boolean): void {
-    this.#reportLoss(false, false);
+  #handleRejection(message: string, { isNoMember }: { isNoMember: boolean }): void {
     if (this.#isClosed) return;
+
     if (message !== this.#lastRejection) {
       this.#lastRejection = message;
       this.#events.refused(message, isNoMember);

@@ -123,7 +123,7 @@ export class ClientStreams {
   publish(state: NodeState): void {
     const message = encodeState(state);
     for (const { connection } of this.#streams.values()) {
-      if (connection.kind === 'proxy') connection.sendFirst(message);
+      if (connection.kind === 'proxy') connection.setPriorityMessage(message);
     }
   }
 

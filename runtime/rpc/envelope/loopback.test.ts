@@ -50,9 +50,9 @@ test('a proxy is told the newest state of a turn, before its replies', async () 
   const { address, opened } = await serve();
   const client = dial(address, { ...GREETING, kind: PeerKind.PEER_KIND_PROXY });
   const connection = await opened();
-  connection.sendFirst(encodeState({ ...STATE, term: 2 }));
+  connection.setPriorityMessage(encodeState({ ...STATE, term: 2 }));
   connection.send([okOf(1)]);
-  connection.sendFirst(encodeState(STATE));
+  connection.setPriorityMessage(encodeState(STATE));
   const got = await client.journal.until((all) => repliesIn(all).length === 1);
   expect(got.slice(1)).toEqual([
     { type: 'state', state: STATE },

@@ -82,7 +82,7 @@ function serveCall(
     // The error waits behind the replies that the transport has already taken. Only a reset of the stream frees those
     // replies.
     unread = reserveFor(memory, connection.address, 'responses', () => abortCall(call));
-    connection.drop();
+    connection.dropUnsent();
     connection.end({ code: status.RESOURCE_EXHAUSTED, details });
     countUnread();
   });

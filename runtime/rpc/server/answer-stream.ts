@@ -27,7 +27,7 @@ export function answerStream<Item>(
       try {
         callback(...args);
       } catch (error) {
-        stream.drop();
+        stream.dropUnsent();
         stream.end(internalError('a stream of messages', error));
       }
     };

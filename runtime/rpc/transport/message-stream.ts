@@ -2,12 +2,23 @@
  * A stream of messages to another process, on top of one bidirectional gRPC call. Clients, proxies and nodes use it at
  * both ends. It collects items and encodes them as one batch, which is much faster than one gRPC message for each item.
  * Each side begins with a greeting, a handshake message that the owner of the stream checks.
+ *
+ * An item waits in the next batch, then perhaps in the backlog, and is then in flight until the transport has sent it.
+ *
+ * There are three ways to stop a stream:
+ *
+ * | method  | use                 | unsent messages                          | calls `ended` of the owner |
+ * | ------- | ------------------- | ---------------------------------------- | -------------------------- |
+ * | `end`   | an orderly end      | a server sends them, a client drops them | yes                        |
+ * | `lose`  | the call has failed | dropped                                  | yes                        |
+ * | `close` | the owner gives up  | dropped                                  | no                         |
  */
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { status } from '@grpc/grpc-js';
 import type { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import type { EncodedMessage } from './encoded-message.js';
+import { HandshakeTimer } from './handshake-timer.js';
 
 interface UnderlyingCall {
   /** `sent` may be called at once. `sent` may never be called if the call breaks. */
@@ -60,15 +71,13 @@ const IN_FLIGHT_BYTES_MAX = 4 * 1024 * 1024;
 const BATCH_TURNS_MAX = 4;
 const PROGRESS_INTERVAL_MS = 20;
 
-/** The handshake timeout counts timer ticks, so a long pause of this process counts as only one tick. */
-const TICKS_PER_TIMEOUT = 5;
-const TIMEOUT_TEXTS = {
-  host: (ms: number) => `its host did not answer within ${ms} ms`,
-  server: (ms: number) =>
-    `its port is open, but no greeting came within ${ms} ms: the process is overloaded or paused, or the network is slow`,
-  client: (ms: number) =>
-    `no greeting came within ${ms} ms; the first message of a stream has to carry one`,
-};
+type State =
+  | { readonly phase: 'open' }
+  /** A server has ended the stream, and is notifying the owner. The final status must wait for that. */
+  | { readonly phase: 'ending' }
+  /** The server sends its pending messages, and then the final status. */
+  | { readonly phase: 'draining'; readonly sendFinalStatus: () => void }
+  | { readonly phase: 'closed' };
 
 let lastId = 0;
 
@@ -80,16 +89,14 @@ export class MessageStream<Item> {
   /** The kind and the name of the other process. Both are valid only after its greeting. */
   kind: ProcessKind = 'client';
   name = '';
-  /** True once the greeting of the other side was accepted. */
-  isGreeted = false;
-  /** True once the stream has ended. It then ignores all items and messages. */
-  isOver = false;
+
   readonly #call: UnderlyingCall;
   readonly #owner: StreamOwner<Item>;
   readonly #side: Side;
-  readonly #timeout: ConnectTimeout;
-  #greetingTimer: NodeJS.Timeout | undefined;
-  #longestStepMs = 0;
+  readonly #handshakeTimer: HandshakeTimer;
+  #state: State = { phase: 'open' };
+  #isGreeted = false;
+
   /** The items of the next batch. */
   #items: Item[] = [];
   #priorityMessage: Buffer | null = null;
@@ -98,11 +105,7 @@ export class MessageStream<Item> {
   #backlog: EncodedMessage[] = [];
   #backlogBytes = 0;
   #inFlightBytes = 0;
-  /**
-   * The function that sends the final status, while a server ends the stream. The function runs when all pending bytes
-   * are sent.
-   */
-  #sendFinalStatus: (() => void) | null = null;
+
   /** When to report that the current message is still arriving, or null between messages. */
   #nextProgressAt: number | null = null;
 
@@ -118,27 +121,28 @@ export class MessageStream<Item> {
     this.address = address;
     this.#owner = owner;
     this.#side = side;
-    this.#timeout = timeout;
-    this.#awaitStep(timeout.firstMs, side.role === 'server' ? 'client' : 'host');
+
+    this.#handshakeTimer = new HandshakeTimer(timeout, (details) =>
+      this.end({ code: status.DEADLINE_EXCEEDED, details }),
+    );
+    this.#handshakeTimer.waitFor(side.role === 'server' ? 'client' : 'host');
+  }
+
+  /** True once the greeting of the other side was accepted. It stays true after the end of the stream. */
+  get isGreeted(): boolean {
+    return this.#isGreeted;
+  }
+
+  /** True once the stream has ended. It then adds nothing to a batch, and ignores received messages. */
+  get isOver(): boolean {
+    return this.#state.phase !== 'open';
   }
 
   /** Restarts the timeout, because the server has completed a step before its greeting: TCP, TLS or HTTP/2. */
   advanceHandshake(): void {
     if (this.isOver || this.isGreeted) return;
-    this.#awaitStep(this.#timeout.ms, 'server');
+    this.#handshakeTimer.waitFor('server');
     this.#owner.connecting?.();
-  }
-
-  #awaitStep(timeoutMs: number, awaited: keyof typeof TIMEOUT_TEXTS): void {
-    clearInterval(this.#greetingTimer);
-    let ticks = 0;
-    this.#greetingTimer = setInterval(() => {
-      ticks += 1;
-      this.#longestStepMs = Math.max(this.#longestStepMs, (ticks * timeoutMs) / TICKS_PER_TIMEOUT);
-      if (ticks < TICKS_PER_TIMEOUT) return;
-      if (awaited === 'server') this.#timeout.record(timeoutMs);
-      this.end({ code: status.DEADLINE_EXCEEDED, details: TIMEOUT_TEXTS[awaited](timeoutMs) });
-    }, timeoutMs / TICKS_PER_TIMEOUT);
   }
 
   receive(message: Buffer): void {
@@ -146,10 +150,12 @@ export class MessageStream<Item> {
     if (!this.isOver) this.#owner.received(message);
   }
 
+  /** The transport has received a part of a message. If the message takes long, the owner gets regular reports. */
   receivePart(): void {
     const now = performance.now();
     this.#nextProgressAt ??= now + PROGRESS_INTERVAL_MS;
     if (now < this.#nextProgressAt) return;
+
     this.#nextProgressAt = now + PROGRESS_INTERVAL_MS;
     if (!this.isOver && this.isGreeted) this.#owner.receiving?.();
   }
@@ -161,9 +167,8 @@ export class MessageStream<Item> {
 
   /** Records that the owner has accepted the greeting of the other side, and stops the handshake timeout. */
   greeted(kind: ProcessKind, name: string): void {
-    clearInterval(this.#greetingTimer);
-    this.#timeout.record(this.#longestStepMs);
-    this.isGreeted = true;
+    this.#handshakeTimer.complete();
+    this.#isGreeted = true;
     this.kind = kind;
     this.name = name;
   }
@@ -185,20 +190,19 @@ export class MessageStream<Item> {
     this.#flushSoon();
   }
 
-  /**
-   * Queues a message that is sent before the items of this turn. Of several such messages in one turn, only the last is
-   * sent.
-   */
-  sendFirst(message: Buffer): void {
+  /** Sets the message that is sent before the next batch. It replaces an earlier one that still waits. */
+  setPriorityMessage(message: Buffer): void {
     if (this.isOver) return;
     this.#priorityMessage = message;
     this.#flushSoon();
   }
 
+  /** Encodes and sends the next batch now. */
   flush(): void {
     const items = this.#items;
     const priorityMessage = this.#priorityMessage;
     if (items.length === 0 && priorityMessage === null) return;
+
     this.#items = [];
     this.#priorityMessage = null;
     if (priorityMessage !== null) this.push(priorityMessage);
@@ -233,15 +237,18 @@ export class MessageStream<Item> {
       this.lose(reason);
       return;
     }
+
     // `flush` calls `owner.encode`, which may itself end the stream if too many bytes are pending. So check `isOver`
     // afterwards.
     this.flush();
     if (this.isOver) return;
-    this.isOver = true;
-    clearInterval(this.#greetingTimer);
+
+    this.#state = { phase: 'ending' };
+    this.#handshakeTimer.stop();
     this.#owner.ended(reason);
-    this.#sendFinalStatus = () => side.sendStatus(reason);
-    this.#endIfDrained();
+
+    this.#state = { phase: 'draining', sendFinalStatus: () => side.sendStatus(reason) };
+    this.#closeIfDrained();
   }
 
   /** Closes the stream at once because of a failure, and notifies the owner. */
@@ -254,15 +261,14 @@ export class MessageStream<Item> {
   /** Closes the stream at once, without notifying the owner. */
   close(): void {
     const wasOver = this.isOver;
-    this.isOver = true;
-    clearInterval(this.#greetingTimer);
-    this.#sendFinalStatus = null;
-    this.drop();
+    this.#state = { phase: 'closed' };
+    this.#handshakeTimer.stop();
+    this.dropUnsent();
     if (!wasOver && this.#side.role === 'client') this.#side.disconnect();
   }
 
-  /** Drops everything that was not passed to the transport yet. */
-  drop(): void {
+  /** Drops everything that was not passed to the transport yet. This does not end the stream. */
+  dropUnsent(): void {
     this.#items = [];
     this.#priorityMessage = null;
     this.#backlog = [];
@@ -278,6 +284,7 @@ export class MessageStream<Item> {
   #flushSoon(): void {
     if (this.#isFlushScheduled) return;
     this.#isFlushScheduled = true;
+
     const defersWrites = this.#side.role === 'client' && this.#side.defersWrites;
     if (defersWrites && this.#inFlightBytes === 0) process.nextTick(this.#runScheduledFlush);
     else setImmediate(this.#runScheduledFlush);
@@ -304,7 +311,7 @@ export class MessageStream<Item> {
       this.#owner.sent?.();
       // This is deferred, because `#writeBacklog` may be the caller.
       if (this.#backlog.length > 0) queueMicrotask(() => this.#writeBacklog());
-      if (this.#sendFinalStatus !== null) this.#endIfDrained();
+      this.#closeIfDrained();
     });
   }
 
@@ -319,10 +326,11 @@ export class MessageStream<Item> {
     this.#backlog.splice(0, writtenCount);
   }
 
-  #endIfDrained(): void {
-    if (this.pendingBytes > 0) return;
-    const sendFinalStatus = this.#sendFinalStatus;
-    this.#sendFinalStatus = null;
-    sendFinalStatus?.();
+  #closeIfDrained(): void {
+    const state = this.#state;
+    if (state.phase !== 'draining' || this.pendingBytes > 0) return;
+
+    this.#state = { phase: 'closed' };
+    state.sendFinalStatus();
   }
 }

@@ -4,6 +4,12 @@
  *
  * For speed, the frames of one event leave in one system call. For fairness, a connection handles a limited number of
  * frames in one turn, and then lets the event loop serve other connections.
+ *
+ * The input is in one of four states. `#receive` pauses the socket at the end of a turn.
+ * - Reading: frames are handled as they arrive.
+ * - Yielded: the turn has ended. `#resumeReading` runs after the event loop has served the other connections.
+ * - Delayed: the same, but `#resumeReading` runs only after the time that was given to `delay`.
+ * - Backpressured: `#resumeReading` has found too much unsent output. The next write in `#flush` resumes reading.
  */
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
@@ -55,10 +61,10 @@ const UNSENT_BYTES_MAX = 8 * CONGESTED_BYTES;
  * frames. A header block counts once for each 64 bytes.
  */
 const FRAMES_PER_TURN = 4_096;
-/**
- * The hard limit, which ends a turn even in the middle of one socket read. Charging this amount ends the turn at once.
- */
+/** The hard limit, which ends a turn even in the middle of one socket read. */
 const FRAMES_PER_TURN_MAX = 2 * FRAMES_PER_TURN;
+/** Charging this cost ends the turn after the current frame. */
+const WHOLE_TURN = FRAMES_PER_TURN_MAX;
 /** A turn also ends after TURN_MS. To save clock reads, the time is not checked after DATA frames below this size. */
 const LONG_FRAME_BYTES = 1_024;
 /** When a connection closes, at most this many of its calls end in one turn. */
@@ -89,10 +95,12 @@ export abstract class Connection implements StreamConnection {
   protected hasSettings = false;
   protected theirStreamsMax = Infinity;
   readonly #reader = new FrameReader();
-  readonly #output = new FrameBuffer();
+
+  /** A frame that is added directly waits for the next flush. Use `output()`, which also schedules that flush. */
+  readonly #unsentFrames = new FrameBuffer();
   /** Streams with data to send, in round-robin order. */
-  readonly #scheduled = new Set<Stream>();
-  readonly #timer: NodeJS.Timeout;
+  readonly #readyStreams = new Set<Stream>();
+  readonly #tickTimer: NodeJS.Timeout;
   /**
    * The last buffer that the kernel did not take at once. This buffer is used again when the socket has nothing left to
    * write.
@@ -101,14 +109,17 @@ export abstract class Connection implements StreamConnection {
   #theirInitialWindowBytes = DEFAULT_WINDOW_BYTES;
   /** The bytes of DATA that were received since the last WINDOW_UPDATE of the connection. */
   #receivedBytes = 0;
+
   /** The work of this turn, counted in frames. */
   #turnCost = 0;
+  /** How long reading pauses after this turn. With 0, the connection only yields. */
   #readDelayMs = 0;
   /** True while reading is paused until the other side has read our frames. */
   #isPausedForBackpressure = false;
   #isFlushDue = false;
   /** True if the next header block must begin with an HPACK table size update (RFC 7541, 4.2). */
   #isTableSizeDue = false;
+
   #sincePingMs = 0;
   #awaitsPingAck = false;
   #ackTimer: NodeJS.Timeout | null = null;
@@ -122,10 +133,12 @@ export abstract class Connection implements StreamConnection {
   ) {
     this.socket = socket;
     this.limits = limits;
+
     const { windowBytes, headerListBytesMax } = limits;
     this.output().addSettings([...settings, [Setting.maxHeaderListSize, headerListBytesMax]]);
     this.output().addNumber(FrameType.windowUpdate, 0, windowBytes - DEFAULT_WINDOW_BYTES);
-    this.#timer = setInterval(() => this.tick(tickMs), tickMs).unref();
+    this.#tickTimer = setInterval(() => this.tick(tickMs), tickMs).unref();
+
     socket.on('data', (bytes: Buffer) => this.#receive(bytes, false));
     socket.on(BORROWED_DATA, (bytes: Buffer) => this.#receive(bytes, true));
     socket.on('drain', this.#flush);
@@ -157,17 +170,17 @@ export abstract class Connection implements StreamConnection {
       this.#isFlushDue = true;
       process.nextTick(this.#flush);
     }
-    return this.#output;
+    return this.#unsentFrames;
   }
 
   room(): number {
-    const isCongested = this.#output.length >= CONGESTED_BYTES;
+    const isCongested = this.#unsentFrames.length >= CONGESTED_BYTES;
     return isCongested ? 0 : Math.min(this.sendWindow, FRAME_BYTES_MAX);
   }
 
   schedule(stream: Stream): void {
     if (!stream.hasUnsent || stream.sendWindow <= 0) return;
-    this.#scheduled.add(stream);
+    this.#readyStreams.add(stream);
     this.output();
   }
 
@@ -182,11 +195,12 @@ export abstract class Connection implements StreamConnection {
 
   /** Closes the connection now. Open calls end as UNAVAILABLE, with this text. */
   destroy(details: string): void {
-    const { bytes, length } = this.#output;
+    const { bytes, length } = this.#unsentFrames;
     // Send the last answers of this turn, as far as the kernel takes them at once.
     if (length > 0 && this.socket.writable) this.socket.write(bytes.subarray(0, length));
-    this.#output.length = 0;
-    this.#output.bytes = NO_BYTES;
+    this.#unsentFrames.length = 0;
+    this.#unsentFrames.bytes = NO_BYTES;
+
     this.close({ code: status.UNAVAILABLE, details });
     this.socket.destroy();
   }
@@ -207,19 +221,19 @@ export abstract class Connection implements StreamConnection {
   /** Ends this turn after the current frame, and reads nothing for this time. */
   protected delay(ms: number): void {
     this.#readDelayMs = ms;
-    this.charge(FRAMES_PER_TURN_MAX);
+    this.charge(WHOLE_TURN);
   }
 
   /** The memory of frames that the kernel has not taken. */
   protected get outputBytes(): number {
-    return this.#output.length + this.socket.writableLength;
+    return this.#unsentFrames.length + this.socket.writableLength;
   }
 
   /** Tells the other side why the connection ends, and closes it. */
   protected goAway(code: number, details: string, lastStreamId = 0): void {
     if (this.isClosed) return;
-    this.#output.addGoAway(lastStreamId, code, details);
-    this.socket.end(this.#output.bytes.subarray(0, this.#output.length));
+    this.#unsentFrames.addGoAway(lastStreamId, code, details);
+    this.socket.end(this.#unsentFrames.bytes.subarray(0, this.#unsentFrames.length));
     setTimeout(() => this.socket.destroy(), GOAWAY_LINGER_MS).unref();
     this.close({ code: status.UNAVAILABLE, details });
   }
@@ -227,15 +241,17 @@ export abstract class Connection implements StreamConnection {
   /** Ends all calls. Nothing is sent or handled afterwards. */
   protected close(reason: CallStatus): void {
     this.isClosed = true;
-    clearInterval(this.#timer);
+    clearInterval(this.#tickTimer);
+
     const streams = this.streams.values();
     this.streams.clear();
-    this.#scheduled.clear();
+    this.#readyStreams.clear();
     closeAll(streams, reason);
   }
 
   protected add(stream: Stream, id: number): void {
-    stream.id = this.lastStreamId = id;
+    this.lastStreamId = id;
+    stream.id = id;
     stream.sendWindow = this.#theirInitialWindowBytes;
     this.streams.set(id, stream);
   }
@@ -243,7 +259,7 @@ export abstract class Connection implements StreamConnection {
   protected remove(stream: Stream, reason: CallStatus | null): void {
     const wasAborted = reason !== null && stream.listener !== null;
     const wasOpen = this.streams.delete(stream.id);
-    if (this.#scheduled.size > 0) this.#scheduled.delete(stream);
+    if (this.#readyStreams.size > 0) this.#readyStreams.delete(stream);
     stream.close(reason);
     if (wasOpen) this.onStreamRemoved(stream, wasAborted);
   }
@@ -266,6 +282,7 @@ export abstract class Connection implements StreamConnection {
     throw new ConnectionError(ErrorCode.protocol, `stream ${id} was never opened`);
   }
 
+  /** Passes received bytes to their stream, or resets the stream if the bytes break one of its rules. */
   protected deliver(
     stream: Stream,
     bytes: Buffer,
@@ -273,25 +290,36 @@ export abstract class Connection implements StreamConnection {
     end: number,
     isLast: boolean,
   ): void {
-    // Without a `content-length` header this value is NaN, so both comparisons with it below are false.
+    // Without a `content-length` header this value is NaN, so both comparisons with it are false.
     stream.contentBytesLeft -= end - start;
-    if (stream.hasReceivedEnd) this.reset(stream.id, ErrorCode.streamClosed);
-    else if (stream.receiveWindow < -this.windowSlackBytes)
+    const hasWrongLength = stream.contentBytesLeft < 0 || (isLast && stream.contentBytesLeft > 0);
+    const exceedsWindow = stream.receiveWindow < -this.windowSlackBytes;
+
+    if (stream.hasReceivedEnd) {
+      this.reset(stream.id, ErrorCode.streamClosed);
+    } else if (exceedsWindow) {
       this.reset(stream.id, ErrorCode.flowControl);
-    else if (stream.contentBytesLeft < 0 || (isLast && stream.contentBytesLeft > 0))
+    } else if (hasWrongLength) {
       this.reset(stream.id, ErrorCode.protocol);
-    else if (stream.listener !== null) {
+    } else if (stream.listener !== null) {
       stream.hasReceivedEnd = isLast;
       stream.receive(bytes, start, end, this.#reader.isBorrowed);
-    } else if (isLast) this.remove(stream, null);
-    // The call has ended, so discard the data. Keep the window open: some clients read only after they
-    // have sent everything.
-    else stream.openWindow();
+    } else if (isLast) {
+      this.remove(stream, null);
+    } else {
+      // The call has ended, so discard the data. Keep the window open: some clients read only after they
+      // have sent everything.
+      stream.openWindow();
+    }
   }
 
   protected tick(ms: number): void {
     // An idle connection keeps no buffer.
-    if (this.#output.length === 0) this.#output.bytes = this.#spareBuffer = NO_BYTES;
+    if (this.#unsentFrames.length === 0) {
+      this.#spareBuffer = NO_BYTES;
+      this.#unsentFrames.bytes = NO_BYTES;
+    }
+
     const { keepaliveMs, keepaliveTimeoutMs } = this.limits;
     this.#sincePingMs += ms;
     if (this.#sincePingMs < (this.#awaitsPingAck ? keepaliveTimeoutMs : keepaliveMs)) return;
@@ -299,70 +327,93 @@ export abstract class Connection implements StreamConnection {
       this.destroy(`no answer to a PING came within ${keepaliveTimeoutMs} ms`);
       return;
     }
+
     this.#awaitsPingAck = true;
     this.#sincePingMs = 0;
     this.output().add(FrameType.ping, 0, 0, Buffer.alloc(PING_BYTES));
   }
 
+  /**
+   * Lets the ready streams add their frames, and writes all frames to the socket. The socket does not copy the bytes,
+   * so two buffers take turns:
+   * 1. The kernel takes only a part of buffer A. The socket now owns A: new frames in A would overwrite unsent bytes.
+   * 2. So A becomes the spare buffer, and new frames go into buffer B.
+   * 3. Later, the same happens to B. If the socket was empty before that write, A is free, and takes the new frames.
+   *    Otherwise they need a new buffer.
+   */
   readonly #flush = (): void => {
     const { socket } = this;
-    const output = this.#output;
+    const output = this.#unsentFrames;
+
     // This is round-robin: a stream that is added again moves to the end, where the loop visits it again.
-    for (const stream of this.#scheduled) {
+    for (const stream of this.#readyStreams) {
       if (this.room() <= 0) break;
-      this.#scheduled.delete(stream);
-      if (stream.sendFrame() && stream.hasUnsent) this.#scheduled.add(stream);
+      this.#readyStreams.delete(stream);
+      if (stream.sendFrame() && stream.hasUnsent) this.#readyStreams.add(stream);
     }
     this.#isFlushDue = false;
     if (this.isClosed || output.length === 0 || socket.writableNeedDrain) return;
+
     const frames = output.bytes.subarray(0, output.length);
-    const spare = socket.writableLength === 0 ? this.#spareBuffer : NO_BYTES;
+    const freeBuffer = socket.writableLength === 0 ? this.#spareBuffer : NO_BYTES;
     output.length = 0;
     socket.write(frames);
+
     if (this.#isPausedForBackpressure) socket.resume();
     this.#isPausedForBackpressure = false;
-    // The buffer can be used again only if the kernel has taken all of it.
-    if (socket.writableLength > 0) [output.bytes, this.#spareBuffer] = [spare, output.bytes];
+
+    const socketOwnsBuffer = socket.writableLength > 0;
+    if (socketOwnsBuffer) {
+      this.#spareBuffer = output.bytes;
+      output.bytes = freeBuffer;
+    }
+
     // Continue in the next turn, so that a long message does not keep other connections waiting.
-    if (this.#scheduled.size > 0 && this.room() > 0) setImmediate(this.#flush);
+    if (this.#readyStreams.size > 0 && this.room() > 0) setImmediate(this.#flush);
   };
 
+  /** Handles the frames of one socket read. If that uses up the turn, it pauses the socket. */
   #receive(bytes: Buffer, isBorrowed: boolean): void {
     const frame = this.#reader;
     const turnEnd = performance.now() + TURN_MS;
     if (!this.isClosed) frame.add(bytes, isBorrowed);
+
     try {
       while (!this.isClosed && this.#turnCost < FRAMES_PER_TURN_MAX && frame.next()) {
-        this.#handle(frame);
+        this.#handleFrame(frame);
         const isCostly = frame.type !== FrameType.data || frame.length >= LONG_FRAME_BYTES;
         const isLate = isCostly && performance.now() > turnEnd;
-        if (isLate || this.#output.length > UNSENT_BYTES_MAX) this.charge(FRAMES_PER_TURN_MAX);
+        const isOutputFull = this.#unsentFrames.length > UNSENT_BYTES_MAX;
+        if (isLate || isOutputFull) this.charge(WHOLE_TURN);
       }
     } catch (error) {
       if (error instanceof ConnectionError) this.goAway(error.code, error.message);
       else this.handleInternalError(error);
     }
     if (this.#turnCost < FRAMES_PER_TURN) return;
+
     this.#turnCost = 0;
     this.socket.pause();
     // Return the unhandled bytes to the socket, so that it does not emit `end` before they are handled.
     this.socket.unshift(frame.takeRest());
+
     if (this.#readDelayMs === 0) setImmediate(this.#resumeReading);
     else setTimeout(this.#resumeReading, this.#readDelayMs);
     this.#readDelayMs = 0;
   }
 
   readonly #resumeReading = (): void => {
-    this.#isPausedForBackpressure = !this.isClosed && this.#output.length > UNSENT_BYTES_MAX;
+    this.#isPausedForBackpressure = !this.isClosed && this.#unsentFrames.length > UNSENT_BYTES_MAX;
     if (!this.#isPausedForBackpressure) this.socket.resume();
   };
 
-  #handle(frame: FrameReader): void {
+  #handleFrame(frame: FrameReader): void {
     const { type } = frame;
     this.#turnCost += type === FrameType.data ? 1 : 1 + ((frame.end - frame.start) >> 6);
     if (!this.hasSettings && type !== FrameType.settings) {
       throw new ConnectionError(ErrorCode.protocol, 'the first frame must be SETTINGS');
     }
+
     if (type === FrameType.data) this.#handleData(frame);
     else if (type === FrameType.headers) this.handleHeaders(frame);
     else if (type === FrameType.windowUpdate) this.#handleWindowUpdate(frame);
@@ -382,7 +433,7 @@ export abstract class Connection implements StreamConnection {
    * So the answer waits briefly for other frames, as acknowledgements do in TCP.
    */
   #acknowledgePing(content: Buffer): void {
-    this.#output.add(FrameType.ping, Flag.ack, 0, content);
+    this.#unsentFrames.add(FrameType.ping, Flag.ack, 0, content);
     this.#ackTimer ??= setTimeout(() => {
       this.#ackTimer = null;
       this.output();
@@ -392,14 +443,17 @@ export abstract class Connection implements StreamConnection {
   #handleData(frame: FrameReader): void {
     const { stream: id, length, start, end } = frame;
     const isLast = (frame.flags & Flag.endStream) !== 0;
+
     // Only the windows of the streams hold data back, so that a paused stream does not stop the others.
     this.#receivedBytes += length;
     if (this.#receivedBytes >= this.limits.windowBytes / 2) {
       this.output().addNumber(FrameType.windowUpdate, 0, this.#receivedBytes);
       this.#receivedBytes = 0;
     }
+
     // An empty DATA frame counts as a control frame, so that a server can limit a flood of them.
     if (start === end && !isLast) this.handleControl(frame);
+
     const stream = this.findStream(id);
     if (stream !== undefined) {
       stream.receiveWindow -= length;
@@ -418,24 +472,35 @@ export abstract class Connection implements StreamConnection {
 
   #handleWindowUpdate({ stream: id, bytes, start }: FrameReader): void {
     const increment = bytes.readInt32BE(start) & INT31_MAX;
-    // Here null stands for the whole connection (id 0), and undefined for a stream that is already closed.
+    // The id 0 stands for the whole connection.
     const stream = id === 0 ? null : this.findStream(id);
+    // An update may still arrive for a closed stream (RFC 9113, 6.9).
     if (stream === undefined) return;
-    const target = stream ?? this;
+
+    const isForConnection = stream === null;
+    const target = isForConnection ? this : stream;
     target.sendWindow += increment;
-    if (increment === 0 || target.sendWindow > INT31_MAX) {
+
+    const isInvalid = increment === 0 || target.sendWindow > INT31_MAX;
+    if (isInvalid) {
       const code = increment === 0 ? ErrorCode.protocol : ErrorCode.flowControl;
-      if (stream === null)
+      if (isForConnection)
         throw new ConnectionError(code, `the window can't grow by ${increment} bytes`);
       this.reset(id, code);
-    } else if (stream !== null) this.schedule(stream);
-    else if (this.#scheduled.size > 0) this.output();
+    } else if (!isForConnection) {
+      this.schedule(stream);
+    } else if (this.#readyStreams.size > 0) {
+      // Schedule a flush for the streams that have waited for this window.
+      this.output();
+    }
   }
 
   #applySettings(settings: ReadonlyMap<number, number>): void {
     this.hasSettings = true;
     this.theirStreamsMax = settings.get(Setting.maxConcurrentStreams) ?? this.theirStreamsMax;
     this.#isTableSizeDue ||= settings.has(Setting.headerTableSize);
+
+    // A new initial window also changes the windows of the open streams, by the difference (RFC 9113, 6.9.2).
     const windowBytes = settings.get(Setting.initialWindowSize) ?? this.#theirInitialWindowBytes;
     // Updating eight streams counts as the work of one frame.
     this.charge(this.streams.size >> 3);
@@ -450,6 +515,7 @@ export abstract class Connection implements StreamConnection {
       this.schedule(stream);
     }
     this.#theirInitialWindowBytes = windowBytes;
+
     this.output().add(FrameType.settings, Flag.ack, 0, NO_BYTES);
   }
 }

@@ -1,6 +1,11 @@
 /**
  * The server's side of our own HTTP/2. `GrpcServer` creates a `ServerConnection` for each connection at a client port.
  * This class turns streams into calls, and protects the process from clients that flood it or stop reading.
+ *
+ * The server sends a GOAWAY in three cases:
+ * - `drain` is graceful. New streams are refused, and the connection closes after its last call.
+ * - `goAway` closes at once, and reports the client's abuse.
+ * - `#closeForNewConnection` closes at once without a report, because the port has too many connections.
  */
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
@@ -76,6 +81,9 @@ const CALL_COST_FRAMES = 8;
  */
 const FIRST_WINDOWS_IN_POOL = 8_192;
 
+/** The highest accepted stream id of a connection that is not draining. No id is higher. */
+const ALL_STREAMS = INT31_MAX;
+
 class ServerStream extends Stream {
   /** The memory of its call, without messages. */
   callBytes = CALL_BYTES;
@@ -101,8 +109,8 @@ export class ServerConnection extends Connection implements CallOrigin {
   #newestTwoTicksAgo = 0;
   #refusedStreamCount = 0;
   #refusedLastTime = false;
-  /** The highest stream id that the server accepts. A value below INT31_MAX means that the connection is draining. */
-  #acceptedStreamIdMax = INT31_MAX;
+  /** The highest stream id that the server accepts. `drain` lowers it to the newest stream. */
+  #acceptedStreamIdMax = ALL_STREAMS;
 
   /** The client's preface must have been read from `socket`. */
   constructor(socket: Socket, limits: ServerLimits, services: Services, events: ServerEvents) {
@@ -113,12 +121,14 @@ export class ServerConnection extends Connection implements CallOrigin {
       [Setting.maxConcurrentStreams, limits.streamsMax],
       [Setting.initialWindowSize, firstWindowBytes],
     ]);
+
     this.peer = peerOf(socket);
     this.#firstWindowBytes = firstWindowBytes;
     this.windowSlackBytes = DEFAULT_WINDOW_BYTES - firstWindowBytes;
     this.services = services;
     this.#limits = limits;
     this.#events = events;
+
     const reader = new RequestReader((metadata) => events.sanitizeMetadata(metadata));
     this.#decoder = new HeaderDecoder(limits.headerListBytesMax, (fields) => {
       const head = reader.read(fields);
@@ -126,9 +136,11 @@ export class ServerConnection extends Connection implements CallOrigin {
       this.charge(head.bytes >> 8);
       return head;
     });
+
     const evict = (reason: string): void => this.goAway(ErrorCode.enhanceYourCalm, reason);
     this.#callMemory = reserveFor(memory, this.peer, 'calls', evict);
     this.#unsentMemory = reserveFor(memory, this.peer, 'responses', evict);
+
     this.#slot = findSlot(socket);
     if (this.#slot !== undefined)
       this.#slot.close = (reason) => this.#closeForNewConnection(reason);
@@ -158,12 +170,16 @@ export class ServerConnection extends Connection implements CallOrigin {
   /** Accepts no more calls, and closes the connection after the last answer. */
   drain(): void {
     this.#acceptedStreamIdMax = Math.min(this.#acceptedStreamIdMax, this.lastStreamId);
+    // A drain is not abuse, so it bypasses the report in `this.goAway`.
     if (this.streams.size === 0) super.goAway(ErrorCode.none, '', this.#acceptedStreamIdMax);
     else this.output().addGoAway(this.#acceptedStreamIdMax, ErrorCode.none, '');
   }
 
+  /** Asks the client to use another server. */
   sendAway(): void {
-    if (this.#acceptedStreamIdMax < INT31_MAX) return;
+    const isDraining = this.#acceptedStreamIdMax < ALL_STREAMS;
+    if (isDraining) return;
+
     this.#events.sentAway?.();
     this.drain();
   }
@@ -189,13 +205,16 @@ export class ServerConnection extends Connection implements CallOrigin {
 
   protected onStreamRemoved(stream: ServerStream, wasAborted: boolean): void {
     this.#totalCallBytes -= stream.callBytes;
+
     // Streams that the client makes us reset count like streams that the client resets itself (CVE-2025-8671).
     if (wasAborted) {
       this.charge(CALL_COST_FRAMES);
       const isRapid = stream.id > this.#newestTwoTicksAgo;
       if (isRapid && !this.#resetLimiter.tryTake(performance.now())) this.delay(RESET_DELAY_MS);
     }
-    if (this.streams.size === 0 && this.#acceptedStreamIdMax < INT31_MAX) this.drain();
+
+    const isDraining = this.#acceptedStreamIdMax < ALL_STREAMS;
+    if (isDraining && this.streams.size === 0) this.drain();
   }
 
   protected override close(reason: CallStatus): void {
@@ -205,8 +224,10 @@ export class ServerConnection extends Connection implements CallOrigin {
   }
 
   /**
-   * Clients retry the calls after the last stream in a GOAWAY. So the GOAWAY must cover every stream that
-   * may have had an effect.
+   * Reports abuse, and closes the connection. The GOAWAY must cover every stream that may have had an effect:
+   * 1. A put on stream 7 reaches its handler.
+   * 2. Suppose that the GOAWAY names stream 5 as the last one.
+   * 3. The client concludes that the put was not processed, and retries it. The put is applied twice.
    */
   protected override goAway(code: number, details: string): void {
     if (!this.isClosed) this.#events.reportAbuse(details);
@@ -225,6 +246,7 @@ export class ServerConnection extends Connection implements CallOrigin {
   /** Counts a frame against the rate limit for control frames. Trailers and refused or invalid requests count too. */
   protected handleControl({ type }: FrameReader): void {
     if (this.#controlFrameLimiter.tryTakeToken(this.socket)) return;
+
     const isPing = type === FrameType.ping || type === FrameType.settings;
     throw new ConnectionError(
       ErrorCode.enhanceYourCalm,
@@ -235,46 +257,65 @@ export class ServerConnection extends Connection implements CallOrigin {
   protected handleHeaders(frame: FrameReader): void {
     const { stream: id } = frame;
     const isLast = (frame.flags & Flag.endStream) !== 0;
-    // `head` is null if the headers exceed the size limit. Only a new, odd stream id can open a call.
+    // Even a refused block must be decoded, because it may change the HPACK table (RFC 9113, 4.3).
     const head = this.#decoder.decode(frame.bytes, frame.start, frame.end);
-    if (id <= this.lastStreamId || id % 2 === 0) {
+
+    const opensStream = id > this.lastStreamId && id % 2 === 1;
+    if (!opensStream) {
       this.handleControl(frame);
       this.#handleTrailers(id, isLast && head?.kind === 'trailers');
       return;
     }
-    const hasRoom = this.streams.size < this.#limits.streamsMax && id <= this.#acceptedStreamIdMax;
-    if (head?.kind !== 'request' || !hasRoom) {
+
+    const isRequest = head?.kind === 'request';
+    const isFull = this.streams.size >= this.#limits.streamsMax;
+    const isAfterDrain = id > this.#acceptedStreamIdMax;
+    if (!isRequest || isFull || isAfterDrain) {
       this.lastStreamId = id;
-      if (head?.kind !== 'request' || ++this.#refusedStreamCount > TOLERATED_REFUSALS)
-        this.handleControl(frame);
-      const code = hasRoom ? ErrorCode.protocol : ErrorCode.refusedStream;
-      this.reset(id, head === null ? ErrorCode.enhanceYourCalm : code);
+
+      // Invalid headers always count against the flood limit. A valid request counts only after many refusals.
+      if (isRequest) this.#refusedStreamCount += 1;
+      const countsAsFlood = !isRequest || this.#refusedStreamCount > TOLERATED_REFUSALS;
+      if (countsAsFlood) this.handleControl(frame);
+
+      // Only REFUSED_STREAM tells the client that it may retry the call (RFC 9113, 8.7).
+      const isTooLarge = head === null;
+      if (isTooLarge) this.reset(id, ErrorCode.enhanceYourCalm);
+      else if (isFull || isAfterDrain) this.reset(id, ErrorCode.refusedStream);
+      else this.reset(id, ErrorCode.protocol);
       return;
     }
-    this.#open(id, head, isLast);
+
+    this.#openCall(id, head, isLast);
   }
 
-  #open(id: number, head: RequestHead, isLast: boolean): void {
+  #openCall(id: number, head: RequestHead, isLast: boolean): void {
     const stream = new ServerStream(this);
     stream.encoding = head.encoding;
     stream.contentBytesLeft = head.contentLength;
-    stream.receiveWindow = stream.firstWindowBytes = this.#firstWindowBytes;
+    stream.firstWindowBytes = this.#firstWindowBytes;
+    stream.receiveWindow = this.#firstWindowBytes;
+
     stream.callBytes += head.bytes;
     this.#totalCallBytes += stream.callBytes;
     if (this.#totalCallBytes > this.#callMemory.bytes)
       this.#callMemory.resize(this.#totalCallBytes);
-    // The reservation may have evicted this connection.
-    if (this.#callMemory.bytes === 0)
+    // To make room, the memory pool may have closed this very connection, which releases its reservation.
+    const wasEvicted = this.#callMemory.bytes === 0;
+    if (wasEvicted)
       throw new ConnectionError(ErrorCode.enhanceYourCalm, this.#events.memory.shortageText);
+
     if (this.#isIdle) this.#setIdle(false);
     this.charge(CALL_COST_FRAMES);
     this.add(stream, id);
+
     const { http } = this.#events;
-    if (head.httpFields === null || http === undefined) new ServerCall(this, stream, head).start();
-    else
-      http(
-        httpExchange(this, stream, head.httpFields, () => this.reset(id, ErrorCode.internal, null)),
-      );
+    if (head.httpFields === null || http === undefined) {
+      new ServerCall(this, stream, head).start();
+    } else {
+      const abort = (): void => this.reset(id, ErrorCode.internal, null);
+      http(httpExchange(this, stream, head.httpFields, abort));
+    }
     if (isLast) this.deliver(stream, NO_BYTES, 0, 0, true);
   }
 
@@ -286,30 +327,38 @@ export class ServerConnection extends Connection implements CallOrigin {
   #handleTrailers(id: number, isValid: boolean): void {
     const stream = this.findStream(id);
     if (stream === undefined) {
+      // Trailers are no error if the client may have sent them before it saw our reset.
       if (id > this.lastResetId)
         throw new ConnectionError(ErrorCode.streamClosed, `stream ${id} is closed`);
-    } else if (isValid || stream.hasReceivedEnd) this.deliver(stream, NO_BYTES, 0, 0, true);
-    else this.reset(id, ErrorCode.protocol);
+    } else if (isValid || stream.hasReceivedEnd) {
+      // `deliver` resets a stream that has already ended, with STREAM_CLOSED.
+      this.deliver(stream, NO_BYTES, 0, 0, true);
+    } else {
+      this.reset(id, ErrorCode.protocol);
+    }
   }
 
   protected override tick(ms: number): void {
     super.tick(ms);
+
     let unsentBytes = this.outputBytes;
     for (const stream of this.streams.values()) {
-      this.#checkStream(stream, ms);
+      this.#resetIfStalled(stream, ms);
       unsentBytes += Math.min(stream.unsentBytes, UNSENT_BYTES_COUNTED_MAX);
     }
     this.#callMemory.resize(this.#totalCallBytes);
     this.#unsentMemory.resize(unsentBytes);
+
     if (!this.#isIdle && this.streams.size === 0) this.#setIdle(true);
     this.#newestTwoTicksAgo = this.#newestAtLastTick;
     this.#newestAtLastTick = this.lastStreamId;
   }
 
   /** Resets a stream whose client does not close it after the answer, or has stopped reading. */
-  #checkStream(stream: Stream, ms: number): void {
+  #resetIfStalled(stream: Stream, ms: number): void {
     const { id, hasSentEnd, hasUnsent } = stream;
     if (!hasSentEnd && !hasUnsent) return;
+
     stream.stalledMs += ms;
     if (hasSentEnd) {
       if (stream.stalledMs > HALF_CLOSED_TIMEOUT_MS) this.reset(id, ErrorCode.none, null);

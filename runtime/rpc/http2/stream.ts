@@ -2,6 +2,11 @@
  * One stream of our own HTTP/2, on a client or a server. It carries the messages of one gRPC call in both directions:
  * it splits outgoing messages into DATA frames as flow control allows, and joins incoming frames into messages for
  * its listener. Sources: RFC 9113, sections 5.1 and 5.2; "gRPC over HTTP2" (PROTOCOL-HTTP2.md of gRPC).
+ *
+ * Both directions have a direct way and a buffered way:
+ * - `write` puts a message into the connection's output if it fits into one frame now. Otherwise the message waits in
+ *   the send queue, and the connection calls `sendFrame` whenever there is room.
+ * - `receive` delivers complete messages from the frame itself if it can. The other bytes wait in the receive buffer.
  */
 import { performance } from 'node:perf_hooks';
 import { status, type Metadata } from '@grpc/grpc-js';
@@ -89,6 +94,8 @@ export class Stream {
    * may wait for memory with this many bytes received, so its buffer is no larger.
    */
   firstWindowBytes = Infinity;
+
+  /** Flow control: how many more bytes this side may send, and how many the other side may send. */
   sendWindow = 0;
   receiveWindow: number;
   hasSentEnd = false;
@@ -101,23 +108,33 @@ export class Stream {
    * this time.
    */
   stalledMs = 0;
+
   readonly #connection: StreamConnection;
   /** The send queue is a linked list, because `shift` copies all of a long array. */
   #firstUnsent: UnsentChunk | null = null;
   #lastUnsent: UnsentChunk | null = null;
+  /** The bytes that have left the send queue since `stalledMs` was last reset. */
   #progressBytes = 0;
   /** The highest value of `unsentBytes` since the send queue was last empty. */
   #peakUnsentBytes = 0;
+  /** The header block that `finish` has set. It is sent when the send queue is empty. */
   #trailers: Buffer | null = null;
+
   /** Received bytes that are not delivered yet, from `#start` to `#end`. Bytes before `#end` never change. */
   #receiveBuffer: Buffer = NO_BYTES;
   #start = 0;
   #end = 0;
   /** The size of the message that waits to be decompressed. */
   #compressedBytes = 0;
+  /** The value that the listener's `buffered` got last. */
   #reportedBytes = 0;
   #isPaused = false;
-  /** True while messages are delivered, decompressed or postponed, and after the last one. */
+  /**
+   * Keeps the messages in order, even if the listener calls `resume` from a callback. Delivery is blocked:
+   * - during the listener's `received`, until it returns;
+   * - while a message is decompressed, or the stream has yielded its turn, until `#resumeDelivery`;
+   * - for ever after `unreadable` or `halfClosed`.
+   */
   #isDeliveryBlocked = false;
 
   constructor(connection: StreamConnection) {
@@ -142,14 +159,12 @@ export class Stream {
    */
   write(message: EncodedMessage, sent: (() => void) | null, isLast = false): void {
     if (this.listener === null || this.#trailers !== null) return;
+
     const length = PREFIX_BYTES + message.length;
     const isInParts = message instanceof LongMessage;
-    if (
-      isInParts ||
-      this.hasUnsent ||
-      length > this.sendWindow ||
-      length > this.#connection.room()
-    ) {
+    const mustQueue =
+      isInParts || this.hasUnsent || length > this.sendWindow || length > this.#connection.room();
+    if (mustQueue) {
       const prefix = new Uint8Array(PREFIX_BYTES);
       writeUint32(prefix, 1, message.length);
       const parts = isInParts ? message.parts : [message];
@@ -160,6 +175,7 @@ export class Stream {
       this.#connection.schedule(this);
       return;
     }
+
     // The message fits into one frame now, so write it directly. Its first byte, 0, means that it is not compressed.
     const output = this.#connection.output();
     const offset = output.beginData(isLast ? Flag.endStream : 0, this.id, length);
@@ -182,7 +198,10 @@ export class Stream {
     if (this.listener === null) return;
     this.#trailers = trailers;
     this.#receiveBuffer = NO_BYTES;
-    this.#start = this.#end = 0;
+    this.#start = 0;
+    this.#end = 0;
+
+    // `sendFrame` calls this method again after each frame.
     if (this.hasUnsent) return;
     this.#connection.sendHeaders(this, trailers, true);
     this.#recordSent(0, true);
@@ -194,23 +213,33 @@ export class Stream {
   sendFrame(): boolean {
     const chunk = this.#firstUnsent;
     if (chunk === null || this.sendWindow <= 0) return false;
+
     const part = chunk.bytes.subarray(0, Math.min(this.sendWindow, this.#connection.room()));
     chunk.bytes = chunk.bytes.subarray(part.length);
-    const isDone = chunk.bytes.length === 0;
-    const isLast = isDone && chunk.isLast;
+    const endsChunk = chunk.bytes.length === 0;
+    const isLast = endsChunk && chunk.isLast;
     const output = this.#connection.output();
     const offset = output.beginData(isLast ? Flag.endStream : 0, this.id, part.length);
     output.bytes.set(part, offset);
+
     this.#peakUnsentBytes = Math.max(this.#peakUnsentBytes, this.unsentBytes);
     this.unsentBytes -= part.length;
-    if (isDone) this.#dequeue(chunk);
+    if (endsChunk) this.#dequeue(chunk);
+
+    // Only real progress resets the stall timeout. If every frame did:
+    // 1. A client requests a large response, which waits in this queue.
+    // 2. Shortly before each timeout, the client opens its window by one byte.
+    // 3. The response holds its memory almost for ever.
     this.#progressBytes += part.length;
-    const stepBytes = Math.max(FRAME_BYTES_MAX, this.#peakUnsentBytes * PROGRESS_FRACTION);
-    if (this.#progressBytes >= stepBytes || !this.hasUnsent)
-      this.#progressBytes = this.stalledMs = 0;
+    const progressBytesMin = Math.max(FRAME_BYTES_MAX, this.#peakUnsentBytes * PROGRESS_FRACTION);
+    if (this.#progressBytes >= progressBytesMin || !this.hasUnsent) {
+      this.stalledMs = 0;
+      this.#progressBytes = 0;
+    }
     if (!this.hasUnsent) this.#peakUnsentBytes = 0;
+
     this.#recordSent(part.length, isLast);
-    if (isDone) chunk.sent?.();
+    if (endsChunk) chunk.sent?.();
     if (this.#trailers !== null) this.finish(this.#trailers);
     return true;
   }
@@ -232,12 +261,14 @@ export class Stream {
    */
   receive(bytes: Buffer, start: number, end: number, isBorrowed = false): void {
     // Deliver without a copy if no earlier bytes wait, and the listener may keep views of `bytes`.
-    const restStart =
-      this.#start === this.#end && !isBorrowed ? this.#deliver(bytes, start, end) : start;
+    const canSkipBuffer = this.#start === this.#end && !isBorrowed;
+    const restStart = canSkipBuffer ? this.#deliver(bytes, start, end) : start;
     if (restStart < end && this.#isActive) this.#appendToBuffer(bytes, restStart, end);
     this.#deliverBuffered();
-    if (this.#start < this.#end && !this.#isPaused && !this.#isDeliveryBlocked)
-      this.listener?.receiving?.();
+
+    const awaitsRestOfMessage =
+      this.#start < this.#end && !this.#isPaused && !this.#isDeliveryBlocked;
+    if (awaitsRestOfMessage) this.listener?.receiving?.();
   }
 
   /** Drops what is not sent or delivered, and gives the listener its last event. */
@@ -278,7 +309,11 @@ export class Stream {
 
   /**
    * Buffers undelivered bytes. The buffer grows with the bytes that have arrived, because a prefix
-   * may claim any length.
+   * may claim any length. For example, with a first window of 64 KiB and a request that claims 1 MiB:
+   * 1. 1 KiB arrives. The buffer gets 8 KiB (`bufferFactor`).
+   * 2. 16 KiB have arrived. The buffer gets 64 KiB, not 128 KiB: the request may have to wait for memory, and the
+   *    client can send only its first window meanwhile.
+   * 3. `ServerCall` gets the memory, lifts `bufferFactor` and opens the window. The next buffer fits the whole request.
    */
   #appendToBuffer(bytes: Buffer, start: number, end: number): void {
     if (this.#end + end - start > this.#receiveBuffer.length) {
@@ -287,34 +322,48 @@ export class Stream {
       const hasPrefix = keptBytes === 0 && neededBytes >= PREFIX_BYTES;
       const length = hasPrefix ? bytes.readUInt32BE(start + 1) : this.incomingBytes;
       const claimedBytes = PREFIX_BYTES + Math.min(length, this.#connection.limits.messageBytesMax);
+
       // A client may use the default window until our SETTINGS arrive.
-      const waitingBytes = Math.max(
+      const windowBytes = Math.max(
         this.firstWindowBytes,
         neededBytes > this.firstWindowBytes ? DEFAULT_WINDOW_BYTES : 0,
       );
-      const mayWait = neededBytes <= waitingBytes && claimedBytes > 2 * waitingBytes;
-      const larger = Buffer.allocUnsafe(
-        claimedBytes >= neededBytes
-          ? Math.min(mayWait ? waitingBytes : claimedBytes, this.bufferFactor * neededBytes)
-          : 2 * neededBytes,
-      );
+      const mayWaitForMemory = neededBytes <= windowBytes && claimedBytes > 2 * windowBytes;
+      const expectedBytes = mayWaitForMemory ? windowBytes : claimedBytes;
+
+      // The claim says nothing about the bytes after the first message, so the buffer then doubles.
+      const isWithinMessage = neededBytes <= claimedBytes;
+      const capacity = isWithinMessage
+        ? Math.min(expectedBytes, this.bufferFactor * neededBytes)
+        : 2 * neededBytes;
+
+      const larger = Buffer.allocUnsafe(capacity);
       this.#receiveBuffer.copy(larger, 0, this.#start, this.#end);
-      [this.#receiveBuffer, this.#start, this.#end] = [larger, 0, keptBytes];
+      this.#receiveBuffer = larger;
+      this.#start = 0;
+      this.#end = keptBytes;
     }
+
     this.#end += bytes.copy(this.#receiveBuffer, this.#end, start, end);
   }
 
+  /** Delivers the buffered messages and reports the memory of the rest. Then it reports the end, or asks for more. */
   #deliverBuffered(): void {
     if (this.#start < this.#end) {
       this.#start = this.#deliver(this.#receiveBuffer, this.#start, this.#end);
-      if (this.#start >= this.#end)
-        [this.#receiveBuffer, this.#start, this.#end] = [NO_BYTES, 0, 0];
+      if (this.#start >= this.#end) {
+        this.#receiveBuffer = NO_BYTES;
+        this.#start = 0;
+        this.#end = 0;
+      }
     }
+
     const bufferedBytes = this.#receiveBuffer.length + this.#compressedBytes;
     if (bufferedBytes !== this.#reportedBytes) {
       this.#reportedBytes = bufferedBytes;
       this.listener?.buffered?.(bufferedBytes);
     }
+
     if (this.#isPaused || this.#isDeliveryBlocked || this.listener === null) return;
     if (this.hasReceivedEnd) {
       this.#isDeliveryBlocked = true;
@@ -341,6 +390,7 @@ export class Stream {
     let turnEnd: number | null = null;
     for (let count = 1; end - offset >= PREFIX_BYTES; count += 1) {
       if (this.#isPaused || this.#isDeliveryBlocked || !this.#isActive) break;
+
       const length = bytes.readUInt32BE(offset + 1);
       if (length > messageBytesMax) {
         this.#fail(
@@ -351,10 +401,14 @@ export class Stream {
       }
       const next = offset + PREFIX_BYTES + length;
       if (next > end) break;
+
       const message = bytes.subarray(offset + PREFIX_BYTES, next);
       this.#isDeliveryBlocked = true;
-      if (bytes[offset] === 1 && this.encoding !== 'identity') this.#decompress(message);
-      else {
+      const isCompressed = bytes[offset] === 1 && this.encoding !== 'identity';
+      if (isCompressed) {
+        this.#decompress(message);
+      } else {
+        // A single message needs no time limit, which saves reading the clock.
         if (next < end) turnEnd ??= performance.now() + TURN_MS;
         this.listener?.received(message);
         const isLate = turnEnd !== null && performance.now() > turnEnd;
@@ -392,6 +446,7 @@ export class Stream {
       this.listener?.unreadable(COMPRESSION_REFUSED);
       return;
     }
+
     this.#compressedBytes = bytes.length;
     const start = (): void =>
       decompress(this.#connection, {
@@ -406,6 +461,7 @@ export class Stream {
         },
         failed: (problem) => this.listener?.unreadable(problem),
       });
+
     const { messageBytesMax } = this.#connection.limits;
     const claimedBytes = Math.min(claimedSize(this.encoding, bytes) ?? 0, messageBytesMax);
     if (claimedBytes > FRAME_BYTES_MAX && this.listener?.reserve)

@@ -4,6 +4,7 @@ import { openData, otherClient, shows, valueOf, type Other } from './data-page.j
 import { fill, KUBERNETES } from './data-sets.js';
 import {
   keepsADeadline,
+  continuesFromASave,
   keepsTypedText,
   keepsTypedTextOverALogin,
   warnsOfAnotherLifetime,
@@ -28,6 +29,7 @@ export async function browses(site: Site): Promise<void> {
   await editsAndFollows(watched, other);
   await showsHostileBytes(watched, other);
   await deletesAFolder(watched, other);
+  await continuesFromASave(watched, other);
   await keepsTypedText(watched, other);
   await warnsOfAnotherLifetime(watched, other);
   await showsATable(watched, other);

@@ -11,6 +11,47 @@ async function answer(
   await Promise.all([page.waitForEvent('dialog').then((dialog) => dialog[choice]()), action()]);
 }
 
+/** Presses `button`, and runs `type` while the request is on its way. The editor must stay open, without a conflict. */
+async function typeDuringSave(
+  watched: WatchedPage,
+  button: string,
+  type: () => Promise<void>,
+): Promise<void> {
+  const { page } = watched;
+  await page.route('**/kv/txn', (route) => type().then(() => route.continue()), { times: 1 });
+  await Promise.all([page.waitForResponse('**/kv/txn'), watched.press(button)]);
+  await page.locator('.editor button[type=submit]:enabled').waitFor();
+  expect(await page.locator('.editor .notice').allInnerTexts()).toEqual([]);
+}
+
+export async function continuesFromASave(watched: WatchedPage, other: Other): Promise<void> {
+  const { page } = watched;
+  const [name, field] = [page.getByLabel('New key'), page.locator('textarea')];
+  await watched.press('new key');
+  await name.fill('first');
+  await field.fill('one');
+  await typeDuringSave(watched, 'save', () => name.fill('second'));
+  expect([await name.inputValue(), (await other.get('first'))?.value]).toEqual(['second', 'one']);
+
+  // The form becomes the editor of the new key, and keeps the focus and the caret.
+  await typeDuringSave(watched, 'save', () =>
+    field.fill('to').then(() => field.press('ArrowLeft')),
+  );
+  await page.keyboard.type('w');
+  expect([await name.count(), await field.inputValue()]).toEqual([0, 'two']);
+
+  await typeDuringSave(watched, 'save', () => field.fill('one'));
+  expect((await other.get('second'))?.value).toBe('two');
+  await typeDuringSave(watched, 'save', () => field.fill('three'));
+  expect((await other.get('second'))?.value).toBe('one');
+
+  // Another client's write is still a conflict.
+  await other.put('second', 'theirs');
+  await watched.press('save my value anyway');
+  await shows(valueOf(watched), 'three');
+  for (const key of ['first', 'second']) await other.call('kv/deleterange', { key: btoa(key) });
+}
+
 export async function keepsTypedText(watched: WatchedPage, other: Other): Promise<void> {
   const { page } = watched;
   const field = page.locator('textarea');
@@ -39,12 +80,7 @@ export async function keepsTypedText(watched: WatchedPage, other: Other): Promis
   await answer(watched, 'dismiss', () => page.getByLabel('from a file').setInputFiles(file));
   expect(await field.inputValue()).toBe('typed');
 
-  // The user types while the request is on its way.
-  await page.route('**/kv/txn', (route) => field.fill('typed more').then(() => route.continue()), {
-    times: 1,
-  });
-  await Promise.all([page.waitForResponse('**/kv/txn'), watched.press('save my value anyway')]);
-  await page.locator('.editor button:enabled', { hasText: 'save my value anyway' }).waitFor();
+  await typeDuringSave(watched, 'save my value anyway', () => field.fill('typed more'));
   expect([await field.inputValue(), (await other.get('draft'))?.value]).toEqual([
     'typed more',
     'typed',

@@ -7,6 +7,7 @@ import { endOfPrefix, type Bytes } from './bytes.js';
 import {
   COUNT_ONLY,
   intersectRanges,
+  NO_LEASE,
   singleKey,
   type KeyRange,
   type KeyStore,
@@ -32,6 +33,11 @@ interface RangeResponse {
   readonly header: Fields<'revision'>;
   readonly kvs?: readonly KeyValue[];
   readonly count?: string;
+}
+
+interface TxnResponse {
+  readonly header: Fields<'revision'>;
+  readonly succeeded?: true;
 }
 
 interface WatchMessage {
@@ -226,18 +232,26 @@ export class Etcd implements KeyStore {
     }));
   }
 
-  /** Writes a key and keeps its lease. Resolves with false if it differs from `expected` (null for a new key). */
-  put(key: Bytes, value: Bytes, expected: Pair | null): Promise<boolean> {
+  /**
+   * Writes a key and keeps its lease. Resolves with the saved version, or with null if the key differs from `expected`
+   * (null for a new key).
+   */
+  async put(key: Bytes, value: Bytes, expected: Pair | null): Promise<Pair | null> {
     const put = { key: btoa(key), value: btoa(value), ignore_lease: expected !== null };
-    return this.#writeIfUnchanged(singleKey(key), 'EQUAL', expected?.modRevision ?? 0, {
+    const seenAt = expected?.modRevision ?? 0;
+    const revision = await this.#writeIfUnchanged(singleKey(key), 'EQUAL', seenAt, {
       request_put: put,
     });
+    if (revision === null) return null;
+
+    const before = expected ?? { createRevision: revision, version: 0, lease: NO_LEASE };
+    return { ...before, key, value, modRevision: revision, version: before.version + 1 };
   }
 
   /** Resolves with false if the key has changed since the user saw it. */
-  delete({ key, modRevision }: Pair): Promise<boolean> {
+  async delete({ key, modRevision }: Pair): Promise<boolean> {
     const change = { request_delete_range: rangeFields(singleKey(key)) };
-    return this.#writeIfUnchanged(singleKey(key), 'EQUAL', modRevision, change);
+    return (await this.#writeIfUnchanged(singleKey(key), 'EQUAL', modRevision, change)) !== null;
   }
 
   /** Counts the keys that `deletePrefix` would delete. Unlike `range`, it rejects if the user may not read them all. */
@@ -252,26 +266,27 @@ export class Etcd implements KeyStore {
   }
 
   /** Resolves with false if a key with the prefix was written after `revision`. */
-  deletePrefix(prefix: Bytes, revision: number): Promise<boolean> {
+  async deletePrefix(prefix: Bytes, revision: number): Promise<boolean> {
     const range = { from: prefix, to: endOfPrefix(prefix) };
     const change = { request_delete_range: rangeFields(range) };
-    return this.#writeIfUnchanged(range, 'LESS', revision + 1, change);
+    return (await this.#writeIfUnchanged(range, 'LESS', revision + 1, change)) !== null;
   }
 
+  /** Resolves with the store's revision after the change, or with null if the compare fails. */
   async #writeIfUnchanged(
     range: KeyRange,
     result: string,
     revision: number,
     change: object,
-  ): Promise<boolean> {
+  ): Promise<number | null> {
     const compare = { ...rangeFields(range), target: 'MOD', result, mod_revision: revision };
     const body = { compare: [compare], success: [change] };
-    const answer = await this.#api.json<{ succeeded?: true }>('v3/kv/txn', {
+    const answer = await this.#api.json<TxnResponse>('v3/kv/txn', {
       body,
       changes: true,
       timeoutMs: CALL_TIMEOUT_MS,
     });
-    return answer.succeeded === true;
+    return answer.succeeded ? Number(answer.header.revision) : null;
   }
 
   /** Returns the ids of all leases, in decimal. */

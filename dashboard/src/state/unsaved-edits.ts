@@ -14,10 +14,12 @@ export interface Draft {
 }
 
 interface Edit {
-  /** The key and its value when the editing began, or null for a new key. */
+  /** The key and its value when the editing began or was last saved, or null for a new key. */
   readonly original: Pair | null;
   readonly typedKey: string;
   readonly draft: Draft;
+  /** Where the user is typing, if the edit moves to another form. That form takes the focus. */
+  readonly caret?: number | undefined;
 }
 
 /** Stands for the form that creates a key. No real key is empty. */

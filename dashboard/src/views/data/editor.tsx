@@ -3,7 +3,7 @@
  * change that the user has not seen.
  */
 import type { ComponentChildren } from 'preact';
-import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import {
   formatKey,
   formatShortKey,
@@ -19,7 +19,7 @@ import {
 import type { Etcd } from '../../data/etcd.js';
 import type { Pair } from '../../data/key-store.js';
 import { detectFormats, indentJson, isJson } from '../../data/value-format.js';
-import { writeCount, showKey } from '../../state/data.js';
+import { newKeyPrefix, writeCount, showKey } from '../../state/data.js';
 import { showToast } from '../../state/store.js';
 import { NEW_KEY, setUnsavedEdit, unsavedEdits, type Draft } from '../../state/unsaved-edits.js';
 import { t } from '../../texts/translations.js';
@@ -37,7 +37,7 @@ interface Props {
   readonly etcd: Etcd;
   /** The key, or the proposed prefix of a new key. */
   readonly name: Bytes;
-  /** The key and its value when the editing began, or null for a new key. */
+  /** The key and its value when the editing began or was last saved, or null for a new key. */
   readonly original: Pair | null;
   /** The key as it is now, or null if it does not exist. */
   readonly current?: Pair | null;
@@ -58,9 +58,10 @@ export function Editor({ etcd, name, original, current = null, otherWrites, onCl
 
   const isValueChanged = value !== (original?.value ?? '');
   const isChanged = isValueChanged || key !== name;
+  // During a save, even a return to the original value is a change.
   useLayoutEffect(
-    () => setUnsavedEdit(editId, isChanged ? { original, typedKey, draft } : null),
-    [typedKey, draft],
+    () => setUnsavedEdit(editId, isChanged || isSaving ? { original, typedKey, draft } : null),
+    [typedKey, draft, original],
   );
   const close = (): void => {
     setUnsavedEdit(editId, null);
@@ -78,14 +79,15 @@ export function Editor({ etcd, name, original, current = null, otherWrites, onCl
     setIsSaving(true);
     setError(null);
     try {
-      if (await etcd.put(key, value, expected)) {
+      const saved = await etcd.put(key, value, expected);
+      if (saved !== null) {
         showToast(t('saved'));
         // The user may have typed more while the request was on its way.
         const newest = unsavedEdits.peek().get(editId) ?? { typedKey, draft };
         if (newest.draft === draft && newest.typedKey === typedKey) {
           close();
           showKey(key);
-        }
+        } else continueFrom(saved, editId);
       } else
         setError(
           original === null
@@ -126,6 +128,7 @@ export function Editor({ etcd, name, original, current = null, otherWrites, onCl
       <DraftField
         draft={draft}
         value={value}
+        caret={resumed?.caret}
         isChanged={isValueChanged}
         onChange={setDraft}
         onError={setError}
@@ -155,6 +158,32 @@ export function Editor({ etcd, name, original, current = null, otherWrites, onCl
   );
 }
 
+/**
+ * Makes the saved version the original of an edit that goes on:
+ * 1. The user saves "a" over revision 5, and types "ab" before the answer comes.
+ * 2. The key now has revision 6. Compared with revision 5, the user's own write would be a conflict.
+ * 3. So "ab" becomes an edit of revision 6.
+ */
+function continueFrom(saved: Pair, editId: Bytes): void {
+  const edit = unsavedEdits.peek().get(editId);
+  if (edit === undefined) return;
+  if (editId !== NEW_KEY) {
+    setUnsavedEdit(editId, { ...edit, original: saved });
+    return;
+  }
+
+  // With another name, the form still creates a key.
+  if (parseKey(edit.typedKey) !== saved.key) return;
+
+  // The new key exists now, so the edit moves to the editor of that key.
+  const isOpen = newKeyPrefix.peek() !== null;
+  const focused = document.activeElement;
+  const caret = isOpen && focused instanceof HTMLTextAreaElement ? focused.selectionEnd : undefined;
+  setUnsavedEdit(NEW_KEY, null);
+  setUnsavedEdit(saved.key, { ...edit, original: saved, caret });
+  if (isOpen) showKey(saved.key);
+}
+
 /** Values with carriage returns are edited as hex, because a text field would turn them into line feeds. */
 const isEditableText = (value: Bytes): boolean =>
   detectFormats(value)[0] !== 'hex' && !value.includes('\r');
@@ -175,12 +204,21 @@ function toBytes({ format, text }: Draft): Bytes | null {
 interface FieldProps {
   readonly draft: Draft;
   readonly value: Bytes | null;
+  /** If this is set, the field begins with the focus, and with the caret at this position. */
+  readonly caret: number | undefined;
   readonly isChanged: boolean;
   readonly onChange: (draft: Draft) => void;
   readonly onError: (error: unknown) => void;
 }
 
-function DraftField({ draft, value, isChanged, onChange, onError }: FieldProps) {
+function DraftField({ draft, value, caret, isChanged, onChange, onError }: FieldProps) {
+  const textarea = useRef<HTMLTextAreaElement>(null);
+  useLayoutEffect(() => {
+    if (caret === undefined) return;
+    textarea.current?.focus();
+    textarea.current?.setSelectionRange(caret, caret);
+  }, []);
+
   const looksLikeJson = draft.format === 'text' && /^\s*[[{]/.test(draft.text);
   const isValidJson = useMemo(() => looksLikeJson && isJson(draft.text), [draft]);
   const loadFile = async (file: File | undefined): Promise<void> => {
@@ -242,6 +280,7 @@ function DraftField({ draft, value, isChanged, onChange, onError }: FieldProps) 
         </p>
       ) : (
         <textarea
+          ref={textarea}
           aria-label={t('value')}
           spellcheck={false}
           autocapitalize="off"

@@ -2,7 +2,7 @@
  * The right half of the data browser: the value, the lease and the history of the selected key. It polls the key, so
  * changes by other clients appear by themselves.
  */
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { formatShortKey, TITLE_KEY_BYTES, type Bytes } from '../../data/bytes.js';
 import type { Etcd } from '../../data/etcd.js';
 import type { Version } from '../../data/history.js';
@@ -35,32 +35,39 @@ interface Props {
 }
 
 export function KeyDetails({ store, name }: Props) {
-  const { value: current, error } = usePolled<KeyState>(
-    (previous) => readCurrent(store, name, previous),
-    [store, writeCount.value],
+  const writes = writeCount.value;
+  const { value: polled, error } = usePolled<{ state: KeyState; writes: number }>(
+    async (previous) => ({ state: await readCurrent(store, name, previous?.state), writes }),
+    [store, writes],
   );
+  const current = polled?.state;
   const [chosen, setChosen] = useState<Version | null>(null);
-  const [form, setForm] = useState<{ kind: 'edit' | 'delete'; original: Pair } | null>(() => {
-    const original = unsavedEdits.peek().get(name)?.original;
-    return original ? { kind: 'edit', original } : null;
-  });
+
+  // The version on which the unsaved edit builds. It changes if the user types on during a save.
+  const edited = unsavedEdits.value.get(name)?.original;
+  const [form, setForm] = useState<{ kind: 'edit' | 'delete'; original: Pair } | null>(
+    edited ? { kind: 'edit', original: edited } : null,
+  );
+  useLayoutEffect(() => {
+    if (edited) setForm({ kind: 'edit', original: edited });
+  }, [edited]);
+
   const [etcd, pair = null] = [writer.value, current?.pair];
   const close = (): void => setForm(null);
   if (etcd !== null && form?.kind === 'edit') {
-    const newest = current === undefined ? form.original : pair;
+    const original = edited ?? form.original;
+    // Just after a save, the last poll still has the version before it. That is no conflict.
+    const isPollBehind =
+      polled?.writes !== writes && (current?.revision ?? 0) < original.modRevision;
+    const newest = isPollBehind ? original : pair;
     const otherWrites = current && (
-      <VersionsAfter
-        store={store}
-        name={name}
-        current={current}
-        revision={form.original.modRevision}
-      />
+      <VersionsAfter store={store} name={name} current={current} revision={original.modRevision} />
     );
     return (
       <Editor
         etcd={etcd}
         name={name}
-        original={form.original}
+        original={original}
         current={newest}
         otherWrites={otherWrites}
         onClose={close}

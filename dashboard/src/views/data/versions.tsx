@@ -264,8 +264,8 @@ async function writeBack(
 ): Promise<void> {
   const value = await readValue(etcd, key, version.seenAt);
   if (value === null) throw new Error(t('Older changes are compacted.'));
-  const isSaved = await etcd.put(key, value, expected);
-  if (!isSaved) throw new Error(t('Not saved: the key was changed meanwhile.'));
+  const saved = await etcd.put(key, value, expected);
+  if (saved === null) throw new Error(t('Not saved: the key was changed meanwhile.'));
 }
 
 function describeChange({ pair }: Version): string {

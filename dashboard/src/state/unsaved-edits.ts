@@ -8,8 +8,8 @@ import type { Pair } from '../data/key-store.js';
 import { t } from '../texts/translations.js';
 
 export interface Draft {
-  /** The format is `file` if the value is too large for the text field. `text` then holds the bytes. */
-  readonly format: 'text' | 'hex' | 'file';
+  /** A value is `too-large` if the text field cannot show it. `text` then holds the bytes. */
+  readonly format: 'text' | 'hex' | 'too-large';
   readonly text: string;
 }
 

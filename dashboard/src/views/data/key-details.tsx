@@ -66,10 +66,7 @@ export function KeyDetails({ store, name }: Props) {
     return (
       <Editor
         etcd={etcd}
-        name={name}
-        original={original}
-        current={newest}
-        otherWrites={otherWrites}
+        target={{ kind: 'existing', original, current: newest, otherWrites }}
         onClose={close}
       />
     );

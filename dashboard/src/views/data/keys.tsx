@@ -120,8 +120,7 @@ function Details({ store }: { store: KeyStore }) {
     return (
       <Editor
         etcd={etcd}
-        name={newKeyPrefix.value}
-        original={null}
+        target={{ kind: 'new', proposedPrefix: newKeyPrefix.value }}
         onClose={() => (newKeyPrefix.value = null)}
       />
     );

@@ -1,0 +1,122 @@
+/** The editor's field for a value. The user types text or hexadecimal digits, or chooses a file. */
+import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
+import { fromArray, fromText, parseHex, toHex, toText, type Bytes } from '../../data/bytes.js';
+import { detectFormats, indentJson, isJson } from '../../data/value-format.js';
+import type { Draft } from '../../state/unsaved-edits.js';
+import { t } from '../../texts/translations.js';
+import { formatBytes } from '../formats.js';
+import { formatLabel } from './value.js';
+
+/** The limit for an uploaded value. It is above the request size that etcd accepts by default. */
+const FILE_BYTES_MAX = 4 * 1024 * 1024;
+/** Browsers take seconds for each key press in a larger text field. */
+const FIELD_BYTES_MAX = 128 * 1024;
+
+/** Values with carriage returns are edited as hex, because a text field would turn them into line feeds. */
+const isEditableText = (value: Bytes): boolean =>
+  detectFormats(value)[0] !== 'hex' && !value.includes('\r');
+
+export function toDraft(value: Bytes, format = isEditableText(value) ? 'text' : 'hex'): Draft {
+  if (value.length > FIELD_BYTES_MAX) return { format: 'too-large', text: value };
+  return format === 'text'
+    ? { format, text: toText(value) ?? '' }
+    : { format: 'hex', text: toHex(value) };
+}
+
+/** Returns null if the draft is not valid hexadecimal. */
+export function toBytes({ format, text }: Draft): Bytes | null {
+  if (format === 'too-large') return text;
+  return format === 'hex' ? parseHex(text) : fromText(text);
+}
+
+interface Props {
+  readonly draft: Draft;
+  readonly value: Bytes | null;
+  /** If this is set, the field begins with the focus, and with the caret at this position. */
+  readonly caret: number | undefined;
+  readonly isChanged: boolean;
+  readonly onChange: (draft: Draft) => void;
+  readonly onError: (error: unknown) => void;
+}
+
+export function DraftField({ draft, value, caret, isChanged, onChange, onError }: Props) {
+  const textarea = useRef<HTMLTextAreaElement>(null);
+  useLayoutEffect(() => {
+    if (caret === undefined) return;
+    textarea.current?.focus();
+    textarea.current?.setSelectionRange(caret, caret);
+  }, []);
+
+  const looksLikeJson = draft.format === 'text' && /^\s*[[{]/.test(draft.text);
+  const isValidJson = useMemo(() => looksLikeJson && isJson(draft.text), [draft]);
+  const canSwitchTo = (format: 'text' | 'hex'): boolean => {
+    if (value === null || draft.format === 'too-large') return false;
+    return format === 'hex' || isEditableText(value);
+  };
+
+  const loadFile = async (file: File | undefined): Promise<void> => {
+    if (file === undefined) return;
+    if (file.size > FILE_BYTES_MAX) onError(t('The file is too large for a value.'));
+    else if (!isChanged || confirm(t('Discard your changes?')))
+      onChange(toDraft(fromArray(new Uint8Array(await file.arrayBuffer()))));
+  };
+
+  return (
+    <>
+      <div class="toolbar">
+        <span class="choice" role="group" aria-label={t('format')}>
+          {(['text', 'hex'] as const).map((format) => (
+            <button
+              key={format}
+              type="button"
+              aria-pressed={format === draft.format}
+              disabled={format !== draft.format && !canSwitchTo(format)}
+              onClick={() => value === null || onChange(toDraft(value, format))}
+            >
+              {formatLabel(format)}
+            </button>
+          ))}
+        </span>
+        <span class="note grows" role="status">
+          {value === null ? t('expected pairs of hexadecimal digits') : formatBytes(value.length)}
+          {looksLikeJson && ` · ${isValidJson ? t('valid JSON') : t('not valid JSON')}`}
+        </span>
+        {isValidJson && (
+          <button
+            type="button"
+            class="text"
+            onClick={() => onChange({ ...draft, text: indentJson(draft.text) })}
+          >
+            {t('indent')}
+          </button>
+        )}
+        <label class="button text">
+          {t('from a file')}
+          <input
+            class="unseen"
+            type="file"
+            onChange={({ currentTarget }) => {
+              loadFile(currentTarget.files?.[0]).catch(onError);
+              // Otherwise the input sends no event if the user chooses the same file again.
+              currentTarget.value = '';
+            }}
+          />
+        </label>
+      </div>
+      {draft.format === 'too-large' ? (
+        <p class="empty">
+          {t('This value is too large to edit here. You can replace it by a file.')}
+        </p>
+      ) : (
+        <textarea
+          ref={textarea}
+          aria-label={t('value')}
+          spellcheck={false}
+          autocapitalize="off"
+          value={draft.text}
+          onInput={(event) => onChange({ ...draft, text: event.currentTarget.value })}
+        />
+      )}
+    </>
+  );
+}

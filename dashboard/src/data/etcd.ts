@@ -2,8 +2,10 @@
  * The data browser's client for a running cluster, Relevo or etcd. It uses etcd's JSON gateway, where bytes are base64,
  * 64-bit numbers are text, and default values are left out. Each method rejects as `ProxyApi.json` does.
  */
-import { readLines, Refusal, type ProxyApi } from '../sources/proxy-api.js';
+import { Refusal, type ProxyApi } from '../sources/proxy-api.js';
 import { endOfPrefix, type Bytes } from './bytes.js';
+import { rangeFields, toPair, type Fields, type KeyValue } from './etcd-json.js';
+import { watchFrom } from './etcd-watch.js';
 import {
   COUNT_ONLY,
   intersectRanges,
@@ -26,9 +28,6 @@ const CALL_TIMEOUT_MS = 10_000;
 const OPEN_READS_MAX = 4;
 const ALL_KEYS: KeyRange = { from: '', to: null };
 
-type Fields<Name extends string> = Readonly<Partial<Record<Name, string>>>;
-type KeyValue = Fields<'key' | 'value' | 'create_revision' | 'mod_revision' | 'version' | 'lease'>;
-
 interface RangeResponse {
   readonly header: Fields<'revision'>;
   readonly kvs?: readonly KeyValue[];
@@ -38,16 +37,6 @@ interface RangeResponse {
 interface TxnResponse {
   readonly header: Fields<'revision'>;
   readonly succeeded?: true;
-}
-
-interface WatchMessage {
-  readonly result?: Fields<'compact_revision'> & {
-    readonly header?: Fields<'revision'>;
-    readonly created?: true;
-    readonly canceled?: true;
-    readonly fragment?: true;
-    readonly events?: readonly { kv: KeyValue }[];
-  };
 }
 
 /** A revision, and some keys that it has changed. Its user is told only to those who may read such a key. */
@@ -96,37 +85,48 @@ export class Etcd implements KeyStore {
     this.#api = api;
   }
 
+  /** Reads the keys of the range that the user may read. Resolves with null if the query's revision is compacted. */
   async range(query: Query): Promise<RangeResult | null> {
     try {
-      if (performance.now() > this.#permissionsExpireAt) await this.#loadPermissions();
-      return await this.#readPermittedParts(query).catch(async (error: unknown) => {
-        if (!isDenied(error) || this.#api.login.peek() === null) throw error;
-        await this.#loadPermissions();
-        return this.#readPermittedParts(query);
-      });
+      return await this.#readWithCurrentPermissions(query);
     } catch (error) {
-      if (error instanceof Refusal && error.message.includes('has been compacted')) return null;
+      if (isCompacted(error)) return null;
       throw error;
     }
   }
 
-  /** etcd refuses a whole range if the user may not read a part of it. So this reads each permitted part separately. */
+  /**
+   * etcd refuses a whole range if the user may not read a part of it. For a user who may read only `app/mine/`:
+   * 1. The first read asks for all of `app/`, and etcd refuses it.
+   * 2. This loads the permissions, and retries with `app/mine/`. Later reads ask only for that part.
+   * 3. The user gets all of `app/`. No read fails, so the new keys appear when the loaded permissions expire.
+   */
+  async #readWithCurrentPermissions(query: Query): Promise<RangeResult> {
+    if (performance.now() > this.#permissionsExpireAt) await this.#loadPermissions();
+
+    try {
+      return await this.#readPermittedParts(query);
+    } catch (error) {
+      if (!isDenied(error) || this.#api.login.peek() === null) throw error;
+      await this.#loadPermissions();
+      return this.#readPermittedParts(query);
+    }
+  }
+
   async #readPermittedParts(query: Query): Promise<RangeResult> {
     const parts = intersectRanges(query, this.#readableRanges);
-    // Even an empty result needs the store's revision, so request one permitted key to get it.
-    const [permitted = ALL_KEYS] = this.#readableRanges;
-    if (parts.length === 0)
-      return {
-        ...(await this.#range({ ...singleKey(permitted.from), limit: COUNT_ONLY })),
-        count: 0,
-      };
+    if (parts.length === 0) {
+      // Even an empty result needs the store's revision, so request one permitted key to get it.
+      const [permitted = ALL_KEYS] = this.#readableRanges;
+      const result = await this.#range({ ...singleKey(permitted.from), limit: COUNT_ONLY });
+      return { ...result, count: 0 };
+    }
+
     let all: RangeResult = { revision: 0, count: 0, pairs: [] };
     for (const part of parts) {
-      const result = await this.#range({
-        ...query,
-        ...part,
-        limit: query.limit - all.pairs.length,
-      });
+      // When the limit is used up, this is 0, which is `COUNT_ONLY`. The remaining parts then add only to the count.
+      const limit = query.limit - all.pairs.length;
+      const result = await this.#range({ ...query, ...part, limit });
       const pairs = [...all.pairs, ...result.pairs];
       all = { revision: all.revision || result.revision, count: all.count + result.count, pairs };
     }
@@ -147,7 +147,8 @@ export class Etcd implements KeyStore {
       count_only: limit === COUNT_ONLY,
       keys_only: withValues !== true,
     };
-    const { header, count = 0, kvs = [] } = await this.#call<RangeResponse>('kv/range', request);
+
+    const { header, count = 0, kvs = [] } = await this.#read<RangeResponse>('kv/range', request);
     return { revision: Number(header.revision), count: Number(count), pairs: kvs.map(toPair) };
   }
 
@@ -182,7 +183,7 @@ export class Etcd implements KeyStore {
     if (revision > newest) return;
 
     await watchBriefly(
-      (stop) => this.#watch(request, revision, stop),
+      (stop) => watchFrom(this.#api, request, revision, stop),
       { newest, silenceMs: SILENCE_MS.withProgress, signal },
       ({ events }) => {
         if (events.length > 0) onDeleted(events.map(({ modRevision }) => modRevision));
@@ -192,27 +193,7 @@ export class Etcd implements KeyStore {
 
   watchPrefix(prefix: Bytes, revision: number, signal: AbortSignal): AsyncGenerator<WatchUpdate> {
     const range = rangeFields({ from: prefix, to: endOfPrefix(prefix) });
-    return this.#watch({ ...range, fragment: true }, revision, signal);
-  }
-
-  async *#watch(
-    request: object,
-    revision: number,
-    signal: AbortSignal,
-  ): AsyncGenerator<WatchUpdate> {
-    // The answer to the progress request follows the past events.
-    const body = [
-      { create_request: { ...request, start_revision: revision } },
-      { progress_request: {} },
-    ];
-    const response = await this.#api.open('v3/watch', { body, signal });
-    let compacted = 0;
-    for await (const update of readUpdates(response)) {
-      compacted = update.compacted;
-      yield update;
-    }
-    // etcd cancels a watch that starts at a compacted revision. Retry from the oldest revision that it still has.
-    if (compacted > revision) yield* this.#watch(request, compacted, signal);
+    return watchFrom(this.#api, { ...range, fragment: true }, revision, signal);
   }
 
   /** Reads the times and users of revisions. Only Relevo's own nodes have them. */
@@ -221,7 +202,7 @@ export class Etcd implements KeyStore {
       revision,
       key: btoa(keys.find((key) => key.length <= STAMP_KEY_BYTES_MAX) ?? ''),
     }));
-    const { stamps } = await this.#call<{ stamps: Fields<'revision' | 'time_ms' | 'user'>[] }>(
+    const { stamps } = await this.#read<{ stamps: Fields<'revision' | 'time_ms' | 'user'>[] }>(
       'relevo/revision/describe',
       { revisions },
     );
@@ -291,7 +272,7 @@ export class Etcd implements KeyStore {
 
   /** Returns the ids of all leases, in decimal. */
   async leases(): Promise<readonly string[]> {
-    const { leases = [] } = await this.#call<{ leases?: { ID: string }[] }>('kv/lease/leases');
+    const { leases = [] } = await this.#read<{ leases?: { ID: string }[] }>('kv/lease/leases');
     return leases.map(({ ID }) => ID).sort();
   }
 
@@ -302,30 +283,31 @@ export class Etcd implements KeyStore {
       TTL = 0,
       grantedTTL = 0,
       keys = [],
-    } = await this.#call<Response>('kv/lease/timetolive', request);
+    } = await this.#read<Response>('kv/lease/timetolive', request);
     return { ttl: Number(TTL), grantedTtl: Number(grantedTTL), keys: keys.map((key) => atob(key)) };
   }
 
   async members(): Promise<readonly Member[]> {
-    return (await this.#call<{ members?: Member[] }>('cluster/member/list')).members ?? [];
+    return (await this.#read<{ members?: Member[] }>('cluster/member/list')).members ?? [];
   }
 
   async alarms(): Promise<readonly Alarm[]> {
-    return (await this.#call<{ alarms?: Alarm[] }>('maintenance/alarm')).alarms ?? [];
+    return (await this.#read<{ alarms?: Alarm[] }>('maintenance/alarm')).alarms ?? [];
   }
 
   async users(): Promise<readonly string[]> {
-    return (await this.#call<{ users?: string[] }>('auth/user/list')).users ?? [];
+    return (await this.#read<{ users?: string[] }>('auth/user/list')).users ?? [];
   }
 
   async userRoles(name: string): Promise<readonly string[]> {
-    return (await this.#call<{ roles?: string[] }>('auth/user/get', { name })).roles ?? [];
+    return (await this.#read<{ roles?: string[] }>('auth/user/get', { name })).roles ?? [];
   }
 
   async rolePermissions(role: string): Promise<readonly Permission[]> {
     if (role === 'root') return [{ ...ALL_KEYS, type: 'READWRITE' }];
+
     type WirePermission = Fields<'key' | 'range_end'> & { permType?: Permission['type'] };
-    const { perm = [] } = await this.#call<{ perm?: WirePermission[] }>('auth/role/get', { role });
+    const { perm = [] } = await this.#read<{ perm?: WirePermission[] }>('auth/role/get', { role });
     return perm.map(({ key = '', range_end = '', permType: type = 'READ' }) => {
       const [from, end] = [atob(key), atob(range_end)];
       return end === ''
@@ -334,13 +316,15 @@ export class Etcd implements KeyStore {
     });
   }
 
-  async #call<Response>(path: string, body: object = {}): Promise<Response> {
+  /** Sends a request that changes nothing. It first waits for one of the `OPEN_READS_MAX` places. */
+  async #read<Response>(path: string, body: object = {}): Promise<Response> {
     if (this.#openReads < OPEN_READS_MAX) this.#openReads += 1;
     else await new Promise<void>((resolve) => this.#waitingReads.push(resolve));
 
     try {
       return await this.#api.json(`v3/${path}`, { body, timeoutMs: CALL_TIMEOUT_MS });
     } finally {
+      // A waiting read takes over this place, so the count stays the same.
       const startNext = this.#waitingReads.shift();
       if (startNext === undefined) this.#openReads -= 1;
       else startNext();
@@ -348,50 +332,11 @@ export class Etcd implements KeyStore {
   }
 }
 
-/** Reads a watch until the server cancels it, or reports its progress. */
-async function* readUpdates(response: Response): AsyncGenerator<WatchUpdate> {
-  let events: Pair[] = [];
-  for await (const lines of readLines(response)) {
-    // A long message on a slow line must not count as silence.
-    yield { events: [], compacted: 0, reached: 0 };
-
-    for (const line of lines) {
-      const { result = {} } = JSON.parse(line) as WatchMessage;
-      for (const { kv } of result.events ?? []) events.push(toPair({ version: '0', ...kv }));
-      if (result.fragment) continue;
-
-      const isProgress = events.length === 0 && !result.created && !result.canceled;
-      const reached = isProgress ? result.header?.revision : events.at(-1)?.modRevision;
-      yield {
-        events,
-        compacted: Number(result.compact_revision ?? 0),
-        reached: Number(reached ?? 0),
-      };
-      if (isProgress || result.canceled) return;
-      events = [];
-    }
-  }
-}
-
 export const isDenied = (error: unknown): boolean =>
   error instanceof Refusal && error.code === PERMISSION_DENIED;
 
-/** In etcd's API, `\0` means "no bound". A single key has no end, because etcd checks its permission differently. */
-function rangeFields({ from, to }: KeyRange): Fields<'key' | 'range_end'> {
-  const key = btoa(from || '\0');
-  return to === `${from}\0` ? { key } : { key, range_end: btoa(to ?? '\0') };
-}
-
-function toPair({ key = '', value = '', lease = '0', ...numbers }: KeyValue): Pair {
-  return {
-    key: atob(key),
-    value: atob(value),
-    createRevision: Number(numbers.create_revision),
-    modRevision: Number(numbers.mod_revision),
-    version: Number(numbers.version),
-    lease,
-  };
-}
+const isCompacted = (error: unknown): boolean =>
+  error instanceof Refusal && error.message.includes('has been compacted');
 
 /** Formats the id of a lease or a member as etcd's tools do. The command `relevo` takes it in decimal. */
 export const hexId = (decimal: string): string => BigInt(decimal).toString(16);

@@ -13,46 +13,31 @@
  *   POST /api/v3/…               a part of etcd's JSON gateway, with the rights of the viewer
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { status as grpcStatus } from '@grpc/grpc-js';
 import { phrase, type ClusterEvent } from '#core/events/phrase.js';
 import type { ProxyConfig } from '#runtime/config/index.js';
-import { allowedPath, readBeginning } from '#runtime/rpc/admin/data-files.js';
-import { failResponse, send, type KeepOpen, type Log } from '#runtime/telemetry/index.js';
+import { failResponse, type KeepOpen, type Log } from '#runtime/telemetry/index.js';
 import type { Transport } from '#services/client/index.js';
 import type { Upstream } from '#services/proxy/process/api/upstream.js';
 import type { Viewers } from '#services/proxy/process/backend.js';
 import { ONLY_ETCD } from '#services/proxy/process/over-etcd/failures.js';
-import {
-  describeAction,
-  NO_NODE,
-  parseAction,
-  perform,
-  type ActionAnswer,
-  type LiveAction,
-} from './actions.js';
-import { ClusterClient } from './cluster-client.js';
+import { NO_NODE } from './actions.js';
 import { DATA_PATH, DataApi, type ClientPort } from './data-api.js';
 import { Guard, type Denial } from './guard.js';
-import { IdempotencyCache } from './idempotency-cache.js';
+import { COMPONENT_NAME, deny, sendJson, sendResult, sendText } from './http.js';
 import { DashboardLogin } from './login.js';
+import { NodeRequests } from './node-requests.js';
 import { readBuiltDashboard } from './static-files.js';
 import { ClusterWatch, type ClusterAccess } from './status/cluster-watch.js';
 import { PollingLogins } from './status/polling-logins.js';
 import { StatusUpdates } from './status/status-updates.js';
 import { Supervisor, type ProcessListener } from './supervisor.js';
-import { sendRound } from './traffic.js';
-import { TextBuffer } from '#services/proxy/process/api/gateway/text-buffer.js';
-import { peerOf, reserveFor, type PortMemory } from '#runtime/rpc/limits/port-memory.js';
 
 /** `URL` needs a base to parse a path. Nothing connects to this one. */
 const BASE_URL = 'http://dashboard.invalid';
-const COMPONENT_NAME = 'the dashboard';
-const BODY_BYTES_MAX = 128 * 1024;
-const WRITE_ROUTES: ReadonlySet<string> = new Set(['action', 'traffic']);
-/** These routes call nodes, which may not answer. Each such call times out before `ANSWER_MS_MAX`. */
-const NODE_ROUTES: ReadonlySet<string> = new Set([...WRITE_ROUTES, 'keys', 'files']);
+const NO_SUCH_PATH = "the dashboard's API has no such path";
+/** A node may not answer. Each call to a node times out before this. */
 const ANSWER_MS_MAX = 30_000;
-/** How many such requests may run at once. Each holds a few MiB until its browser has read the answer. */
+/** How many requests to nodes may run at once. Each holds a few MiB until its browser has read the answer. */
 const NODE_REQUESTS_MAX = 32;
 
 const SECURITY_HEADERS: Readonly<Record<string, string>> = {
@@ -86,6 +71,30 @@ interface Exchange {
   readonly keepOpen: KeepOpen;
 }
 
+/** The rules and the handler of `/api/NAME/ID/PATH`. */
+interface Route {
+  /** A read is a GET, and a write is a POST. guard.ts has a check for each. */
+  readonly access: 'read' | 'write';
+  /** Such a request counts towards `NODE_REQUESTS_MAX`, and is refused if the backend is etcd. */
+  readonly callsNodes: boolean;
+  readonly answer: (exchange: Exchange, id: string, path: readonly string[]) => void;
+}
+
+const UNKNOWN_ROUTE: Route = {
+  access: 'read',
+  callsNodes: false,
+  answer: ({ response }) => sendText(response, 404, NO_SUCH_PATH),
+};
+
+/** The part of `/api/about` that needs no login. Its JSON leaves out the undefined fields. */
+interface PublicAbout {
+  readonly control: boolean;
+  readonly seesCluster: boolean;
+  /** Why this viewer may not read: the proxy has no DASHBOARD_TOKEN, or the request lacks it. */
+  readonly tokenProblem: 'not-set' | 'not-given' | undefined;
+  readonly overEtcd: true | undefined;
+}
+
 export class DashboardServer {
   readonly #options: DashboardOptions & ClusterAccess;
   readonly #isOverEtcd: boolean;
@@ -97,8 +106,60 @@ export class DashboardServer {
   readonly #pollingLogins = new PollingLogins();
   /** The static files, or null if the dashboard was not built. */
   readonly #staticFiles = readBuiltDashboard();
-  readonly #idempotency = new IdempotencyCache<ActionAnswer>();
+  readonly #nodeRequests: NodeRequests;
   #nodeRequestCount = 0;
+
+  /** All of the API except `/api/v3/`, whose methods are listed in data-api.ts. */
+  readonly #routes = new Map(
+    Object.entries<Route>({
+      about: {
+        access: 'read',
+        callsNodes: false,
+        answer: (exchange) => sendJson(exchange.response, JSON.stringify(this.#about(exchange))),
+      },
+      state: {
+        access: 'read',
+        callsNodes: false,
+        answer: ({ response, url }) =>
+          this.#updates.after(url.searchParams.get('after') ?? '').send(response),
+      },
+      past: {
+        access: 'read',
+        callsNodes: false,
+        answer: ({ response }) => this.#updates.past.send(response),
+      },
+      keys: {
+        access: 'read',
+        callsNodes: true,
+        answer: ({ request, response, url }) =>
+          sendResult(response, this.#nodeRequests.readKeys(request, url.searchParams)),
+      },
+      files: {
+        access: 'read',
+        callsNodes: true,
+        answer: ({ request, response }, node, path) =>
+          sendResult(response, this.#nodeRequests.readFiles(request, Number(node), path.join('/'))),
+      },
+      action: {
+        access: 'write',
+        callsNodes: true,
+        answer: ({ request, response }) => {
+          this.#nodeRequests
+            .answerAction(request, response)
+            .catch(failResponse(response, COMPONENT_NAME));
+        },
+      },
+      traffic: {
+        access: 'write',
+        callsNodes: true,
+        answer: ({ request, response }, round) => {
+          if (/^\d{1,15}$/.test(round))
+            sendResult(response, this.#nodeRequests.sendRound(request, Number(round)));
+          else sendText(response, 404, NO_SUCH_PATH);
+        },
+      },
+    }),
+  );
 
   /** The server contacts no node until a browser sends a request. */
   constructor(options: DashboardOptions) {
@@ -108,6 +169,7 @@ export class DashboardServer {
       this.#watch.addEvent(node, 'process', phrase(`process-${state}`));
     const supervisor =
       supervisorSocket === null ? null : new Supervisor(supervisorSocket, onChange);
+
     this.#options = { ...options, supervisor };
     this.#isOverEtcd = config.backend !== null;
     this.#guard = new Guard(config.dashboard, config.host, options.hasTls);
@@ -120,12 +182,35 @@ export class DashboardServer {
       isOverEtcd: this.#isOverEtcd,
     });
     this.#updates = new StatusUpdates(this.#watch);
+    this.#nodeRequests = new NodeRequests(this.#options, this.#login, this.#watch);
   }
 
-  /** Answers a request. Returns false, without answering, if the dashboard is turned off. */
+  /** Whether a viewer needs DASHBOARD_TOKEN even to read. */
+  get readsNeedToken(): boolean {
+    return this.#guard.readsNeedToken;
+  }
+
+  close(): void {
+    this.#updates.stop();
+  }
+
+  /** Adds an event of this proxy to the feed. */
+  addProxyEvent(event: ClusterEvent): void {
+    this.#watch.addEvent(NO_NODE, event.kind, phrase('of-proxy', { Fact: event.phrase }));
+  }
+
+  /**
+   * Answers a request. Returns false, without answering, if the dashboard is turned off.
+   * A static file needs only an allowed host. A request to the API passes these checks, in this order:
+   * 1. Its origin, and the dashboard's own rules for a read or a write (`#checkAccess`).
+   * 2. The cluster's login, if one is required (`#answerAfterLogin`).
+   * 3. Its method, and the limit of requests to nodes (`#answerApi`).
+   * A call to `/api/v3/` leaves after step 1, because the cluster itself checks the rights for each such call.
+   */
   answer(request: IncomingMessage, response: ServerResponse, keepOpen: KeepOpen): boolean {
     if (!this.#options.config.dashboard.isEnabled) return false;
     for (const [name, value] of Object.entries(SECURITY_HEADERS)) response.setHeader(name, value);
+
     const { url: target = '/' } = request;
     if (!URL.canParse(target, BASE_URL)) {
       sendText(response, 400, 'this is not a valid URL; the dashboard is at /');
@@ -133,16 +218,31 @@ export class DashboardServer {
     }
     const url = new URL(target, BASE_URL);
     const exchange = { request, response, url, keepOpen };
+
     const isStatic = !url.pathname.startsWith('/api/');
     const denial = isStatic
       ? this.#guard.checkHost(request)
       : (this.#guard.checkOrigin(request) ?? this.#checkAccess(request, url));
+
     if (denial !== null) deny(response, denial);
     else if (isStatic) this.#answerStaticFile(exchange);
     else if (url.pathname.startsWith(DATA_PATH)) this.#answerData(exchange);
     else if (!this.#login.checkLoginRequired()) this.#answerApi(exchange);
     else this.#answerAfterLogin(exchange).catch(failResponse(response, COMPONENT_NAME));
     return true;
+  }
+
+  #checkAccess(request: IncomingMessage, { pathname }: URL): Denial | null {
+    // The page learns from /api/about that it must ask for the token.
+    if (pathname === '/api/about') return null;
+
+    const [, , name = ''] = pathname.split('/');
+    const route = this.#routes.get(name) ?? UNKNOWN_ROUTE;
+    if (this.#isOverEtcd && route.callsNodes) return { status: 403, text: ONLY_ETCD };
+
+    const isWrite = route.access === 'write' || this.#dataApi.isWrite(pathname);
+    if (isWrite) return this.#guard.checkWrite(request);
+    return this.#guard.checkRead(request);
   }
 
   async #answerAfterLogin(exchange: Exchange): Promise<void> {
@@ -155,6 +255,7 @@ export class DashboardServer {
       return;
     }
     if (response.destroyed) return;
+
     const who = this.#isOverEtcd ? 'who may see the status of etcd' : 'with the role root';
     if (isAuthorised) this.#answerApi(exchange);
     else if (url.pathname === '/api/about')
@@ -173,31 +274,13 @@ export class DashboardServer {
     keepOpen(ANSWER_MS_MAX);
     // Otherwise nginx delays the events of a watch, and writes large values to temporary files.
     response.setHeader('x-accel-buffering', 'no');
+
     if (request.method !== 'POST') {
       response.setHeader('allow', 'POST');
       sendText(response, 405, "etcd's API accepts only POST requests");
     } else if (!this.#dataApi.answer(url.pathname, request, response)) {
       sendText(response, 404, 'the dashboard does not offer this method; use the port for clients');
     }
-  }
-
-  /** Whether a viewer needs DASHBOARD_TOKEN even to read. */
-  get readsNeedToken(): boolean {
-    return this.#guard.readsNeedToken;
-  }
-
-  close(): void {
-    this.#updates.stop();
-  }
-
-  #checkAccess(request: IncomingMessage, { pathname }: URL): Denial | null {
-    // The page learns from /api/about that it must ask for the token.
-    if (pathname === '/api/about') return null;
-    const [, , route = ''] = pathname.split('/');
-    if (this.#isOverEtcd && NODE_ROUTES.has(route)) return { status: 403, text: ONLY_ETCD };
-    const isWrite = WRITE_ROUTES.has(route) || this.#dataApi.isWrite(pathname);
-    if (isWrite) return this.#guard.checkWrite(request);
-    return this.#guard.checkRead(request);
   }
 
   #answerStaticFile({ request: { method }, response, url }: Exchange): void {
@@ -219,15 +302,18 @@ export class DashboardServer {
 
   #answerApi(exchange: Exchange): void {
     const { request, response, keepOpen } = exchange;
-    const { pathname, searchParams } = exchange.url;
-    const [, , route = '', id = '', ...path] = pathname.split('/');
-    const allowedMethod = WRITE_ROUTES.has(route) ? 'POST' : 'GET';
+    const { pathname } = exchange.url;
+    const [, , name = '', id = '', ...path] = pathname.split('/');
+    const route = this.#routes.get(name) ?? UNKNOWN_ROUTE;
+
+    const allowedMethod = route.access === 'write' ? 'POST' : 'GET';
     if (request.method !== allowedMethod) {
       response.setHeader('allow', allowedMethod);
       sendText(response, 405, `${pathname} accepts only ${allowedMethod} requests`);
       return;
     }
-    if (NODE_ROUTES.has(route)) {
+
+    if (route.callsNodes) {
       if (this.#nodeRequestCount >= NODE_REQUESTS_MAX) {
         sendText(
           response,
@@ -242,27 +328,19 @@ export class DashboardServer {
       });
       keepOpen(ANSWER_MS_MAX);
     }
-    if (route === 'about') sendJson(response, JSON.stringify(this.#about(exchange)));
-    else if (route === 'state') this.#updates.after(searchParams.get('after') ?? '').send(response);
-    else if (route === 'past') this.#updates.past.send(response);
-    else if (route === 'action')
-      this.#answerAction(exchange).catch(failResponse(response, COMPONENT_NAME));
-    else if (route === 'traffic' && /^\d{1,15}$/.test(id))
-      this.#sendResult(response, this.#sendRound(request, Number(id)));
-    else if (route === 'keys') this.#sendResult(response, this.#readKeys(request, searchParams));
-    else if (route === 'files')
-      this.#sendResult(response, this.#readFiles(request, Number(id), path.join('/')));
-    else sendText(response, 404, "the dashboard's API has no such path");
+
+    route.answer(exchange, id, path);
   }
 
-  #publicAbout({ request }: Exchange) {
+  #publicAbout({ request }: Exchange): PublicAbout {
     const { control, token } = this.#options.config.dashboard;
     const isRefused = this.#guard.checkRead(request) !== null;
+    const tokenProblem = token === null ? 'not-set' : 'not-given';
     return {
       control,
       seesCluster: false,
-      ...(isRefused && { tokenProblem: token === null ? 'not-set' : 'not-given' }),
-      ...(this.#isOverEtcd && { overEtcd: true }),
+      tokenProblem: isRefused ? tokenProblem : undefined,
+      overEtcd: this.#isOverEtcd ? true : undefined,
     };
   }
 
@@ -278,137 +356,4 @@ export class DashboardServer {
       nodes: nodes().map(({ id }) => ({ id, name: nameOf(id) })),
     };
   }
-
-  async #answerAction({ request, response }: Exchange): Promise<void> {
-    if (!/^application\/json\b/i.test(request.headers['content-type'] ?? '')) {
-      sendText(response, 415, 'expected the content type application/json');
-      return;
-    }
-    let body: string | undefined;
-    let action: LiveAction;
-    try {
-      body = await readBody(request, this.#options.clientPort.limits);
-      action = parseAction(body);
-    } catch (error) {
-      // If `body` is unset, `readBody` has failed (413, too large). Otherwise the action is invalid (400).
-      sendText(response, body === undefined ? 413 : 400, (error as Error).message);
-      return;
-    }
-    const key = request.headers['idempotency-key'];
-    const answer = await this.#idempotency.answer(key, () => this.#performAndLog(action, request));
-    sendJson(response, JSON.stringify(answer));
-  }
-
-  /** Adds an event of this proxy to the feed. */
-  addProxyEvent(event: ClusterEvent): void {
-    this.#watch.addEvent(NO_NODE, event.kind, phrase('of-proxy', { Fact: event.phrase }));
-  }
-
-  #createClient({ headers }: IncomingMessage): ClusterClient {
-    const token = this.#login.authorisedToken(headers.authorization);
-    return new ClusterClient(this.#options, this.#options.transport, token);
-  }
-
-  async #performAndLog(action: LiveAction, request: IncomingMessage) {
-    const startedAt = performance.now();
-    const answer = await perform(action, this.#createClient(request), this.#watch);
-    const { ok, reason: detail = '' } = answer;
-    const node = 'node' in action ? action.node : undefined;
-    const ms = Math.round(performance.now() - startedAt);
-    const target = 'from' in action ? action.from : node;
-    const peer = target === undefined ? undefined : this.#options.nameOf(target);
-    // The log must not contain keys or values.
-    this.#options.log('info', 'dashboard-action', {
-      message: `dashboard: ${action.type}${peer === undefined ? '' : ` ${peer}`} ${ok ? 'is done' : 'has failed'}`,
-      type: action.type,
-      peer,
-      ok,
-      ms,
-    });
-    const code = ok ? 'dashboard-action' : 'dashboard-action-failed';
-    const event = phrase(code, { Action: describeAction(action), detail });
-    this.#watch.addEvent(node ?? NO_NODE, 'via' in action ? 'call' : 'action', event);
-    return answer;
-  }
-
-  #sendRound({ headers, socket }: IncomingMessage, round: number) {
-    const token = this.#login.authorisedToken(headers.authorization) ?? '';
-    return sendRound(this.#options.upstream, { token, address: socket.remoteAddress ?? '' }, round);
-  }
-
-  #readKeys(request: IncomingMessage, query: URLSearchParams) {
-    const node = Number(query.get('node') ?? NO_NODE);
-    const via = node > 0 ? node : 'proxy';
-    return this.#createClient(request).readReplicaKeys(via, query.get('prefix') ?? '');
-  }
-
-  /** Reads the beginning of a node's file, or lists its files if `path` is empty. */
-  async #readFiles(request: IncomingMessage, node: number, path: string) {
-    const { supervisor } = this.#options;
-    const state = supervisor?.processState(node) ?? null;
-    if (supervisor !== null && (state === 'down' || state === 'paused')) {
-      // The supervisor (`npm start`) reads the files of a stopped node, but checks no rights itself.
-      if (this.#login.knowsAuthState) return supervisor.files(node, path);
-      throw new Error('no node has answered since this proxy started, so your rights are unknown');
-    }
-    return this.#createClient(request).withObserver(node, async (observer) => {
-      if (path === '') return observer.listFiles();
-      // With `bytesMax` 0, the node chooses the size of each chunk.
-      return readBeginning((offset) => observer.readFile({ path, offset, bytesMax: 0 })).catch(
-        (error: unknown) => {
-          // This is no failure: a running node deletes old files with each snapshot, also just
-          // after it has listed them.
-          if ((error as Error).cause === grpcStatus.NOT_FOUND && allowedPath(path) !== null)
-            return null;
-          throw error;
-        },
-      );
-    });
-  }
-
-  #sendResult(response: ServerResponse, result: Promise<unknown>): void {
-    result
-      .then(
-        (answer) => sendJson(response, JSON.stringify(answer)),
-        (error: unknown) =>
-          sendText(response, 502, error instanceof Error ? error.message : String(error)),
-      )
-      .catch(failResponse(response, COMPONENT_NAME));
-  }
-}
-
-function readBody(request: IncomingMessage, { memory }: PortMemory): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const reservation = reserveFor(memory, peerOf(request.socket), 'requests', () =>
-      request.socket.destroy(),
-    );
-    const body = new TextBuffer();
-    request.setEncoding('latin1').on('data', (part: string) => {
-      if (body.length + part.length <= BODY_BYTES_MAX) {
-        body.add(part);
-        reservation.resize(body.length);
-        return;
-      }
-      request.removeAllListeners('data').resume();
-      body.clear();
-      reservation.release();
-      reject(new Error(`the request is larger than ${BODY_BYTES_MAX} bytes`));
-    });
-    request.on('end', () => resolve(Buffer.from(body.take(), 'latin1').toString('utf8')));
-    request.on('close', () => reservation.release());
-    request.on('error', reject);
-  });
-}
-
-function deny(response: ServerResponse, denial: Denial): void {
-  if (denial.status === 401) response.setHeader('www-authenticate', 'Bearer');
-  sendText(response, denial.status, denial.text);
-}
-
-function sendText(response: ServerResponse, status: number, message: string): void {
-  send(response, status, `${message}\n`);
-}
-
-function sendJson(response: ServerResponse, text: string): void {
-  send(response, 200, text, 'application/json');
 }

@@ -14,15 +14,9 @@ import {
 } from '#simulator/playground/index.js';
 import { NO_LEASE, type Query, type RangeResult } from '../data/key-store.js';
 import { diagramFactor, slowMotionFactor } from '../state/slow-motion.js';
+import { FrameBuilder } from './frame-builder.js';
 import { recordLesson } from './lesson.js';
-import type {
-  FrameMessage,
-  FromWorker,
-  LessonStep,
-  NodeValues,
-  ToWorker,
-  WorkerRequest,
-} from './messages.js';
+import type { FrameMessage, FromWorker, LessonStep, ToWorker, WorkerRequest } from './messages.js';
 import { errorMessage } from './messages.js';
 
 /** The worker's own scope. TypeScript has only the types of a window here. */
@@ -34,28 +28,33 @@ const CATCH_UP_MS_MAX = 250;
 const ADVANCE_MS_MIN = 0.01;
 /** Loading a script (the recorded actions of a run) produces this many frames, so that the user can go back. */
 const PAST_FRAMES = 300;
-const CALLS_MAX = 30;
-const VALUES_MAX = 3;
 /** A lesson plays faster while no event of the feed is this near, because it only waits for a timer. */
 const QUIET_MS = 500;
 const WAITING_FACTOR = 4;
-/** Differs from every real moment, so the next frame is always sent. */
-const NO_MOMENT: Moment = { events: -1, atMs: -1, actions: -1 };
 
-let playground: Playground | null = null;
-/** Replays the script of the open lesson. It is null outside a lesson. */
-let player: ScriptPlayer | null = null;
+interface Lesson {
+  readonly kind: 'lesson';
+  readonly cluster: Playground;
+  /** Replays the lesson's script on `cluster`. */
+  readonly player: ScriptPlayer;
+  /** The simulated times of the lesson's recorded events. */
+  readonly eventsMs: readonly number[];
+}
+
+type Mode =
+  | { readonly kind: 'not-started' }
+  | { readonly kind: 'free-play'; readonly cluster: Playground }
+  | Lesson;
+
+let mode: Mode = { kind: 'not-started' };
+/** The step that the page has last asked for. In a lesson, its picture decides the speed. */
 let lessonStep: LessonStep | null = null;
-let lessonEventsMs: readonly number[] = [];
 /** Simulated ms per real ms. 0 pauses. */
 let speed = 0;
 let lastTickAt = performance.now();
 /** The frames that the page has not received yet. */
 let framesInFlight = 0;
-// What the dashboard has already received, so that a frame contains only what is new.
-let sentMoment = NO_MOMENT;
-let sentLines = 0;
-let sentCallsFingerprint = '';
+const frameBuilder = new FrameBuilder();
 
 workerScope.onmessage = ({ data }: MessageEvent<ToWorker>) => {
   try {
@@ -68,12 +67,14 @@ workerScope.onmessage = ({ data }: MessageEvent<ToWorker>) => {
 setInterval(() => {
   // A slow device gets fewer frames. Otherwise they would pile up, until the page no longer reacts.
   if (framesInFlight > 0) return;
+
   const now = performance.now();
   const elapsedMs = Math.min(now - lastTickAt, CATCH_UP_MS_MAX);
   lastTickAt = now;
-  if (playground === null || speed === 0) return;
+  if (mode.kind === 'not-started' || speed === 0) return;
+
   try {
-    advanceRealTime(playground, elapsedMs);
+    advanceRealTime(mode.cluster, elapsedMs);
   } catch (error) {
     speed = 0;
     post({ type: 'error', text: errorMessage(error) });
@@ -85,13 +86,14 @@ const untilNextEventMs = ({ nextMs, atMs }: Playground): number =>
   Math.max(ADVANCE_MS_MIN, nextMs - atMs);
 
 function speedFactor({ atMs, travelMs }: Playground): number {
-  if (player === null) return slowMotionFactor(speed, travelMs);
+  if (mode.kind !== 'lesson') return slowMotionFactor(speed, travelMs);
   if (lessonStep?.picture.parts.includes('diagram') === true)
     return diagramFactor(lessonStep, atMs);
   // The lesson's recorded events do not include those that the learner causes.
   if (lessonStep?.picture.parts.includes('controls') === true)
     return slowMotionFactor(speed, travelMs);
-  const isWaiting = lessonEventsMs.every((eventMs) => Math.abs(eventMs - atMs) > QUIET_MS);
+
+  const isWaiting = mode.eventsMs.every((eventMs) => Math.abs(eventMs - atMs) > QUIET_MS);
   return isWaiting ? WAITING_FACTOR : slowMotionFactor(speed, travelMs);
 }
 
@@ -101,8 +103,9 @@ function advanceRealTime(cluster: Playground, ms: number): void {
     const factor = speedFactor(cluster);
     const byMs = Math.min(leftMs * factor, untilNextEventMs(cluster));
     leftMs -= byMs / factor;
-    if (player === null) cluster.advance(byMs);
-    else if (player.advance(cluster, byMs)) {
+
+    if (mode.kind !== 'lesson') cluster.advance(byMs);
+    else if (mode.player.advance(cluster, byMs)) {
       // The player has reached the end of the lesson's step.
       speed = 0;
       postFrame();
@@ -116,9 +119,7 @@ function handleMessage(message: ToWorker): void {
   switch (message.type) {
     case 'lesson': {
       const { steps, script, eventsMs } = recordLesson(message.name, message.text, message.ruleOff);
-      restart(new Playground(script.start, rulesOf));
-      player = new ScriptPlayer(script);
-      lessonEventsMs = eventsMs;
+      startLesson(script, eventsMs);
       post({ type: 'lesson', steps });
       return;
     }
@@ -126,7 +127,7 @@ function handleMessage(message: ToWorker): void {
       playStep(message.step);
       return;
     case 'leave-lesson':
-      player = null;
+      if (mode.kind === 'lesson') mode = { kind: 'free-play', cluster: mode.cluster };
       return;
     case 'start':
       restart(new Playground(message.start, rulesOf));
@@ -135,12 +136,12 @@ function handleMessage(message: ToWorker): void {
       load(decodeScript(message.link));
       return;
     case 'play':
-      ({ speed } = message);
+      speed = message.speed;
       lastTickAt = performance.now();
       return;
     case 'step':
-      if (player === null || playground === null) playground?.step();
-      else player.advance(playground, untilNextEventMs(playground));
+      if (mode.kind === 'lesson') mode.player.advance(mode.cluster, untilNextEventMs(mode.cluster));
+      else if (mode.kind === 'free-play') mode.cluster.step();
       postFrame();
       return;
     case 'frame-received':
@@ -155,26 +156,30 @@ function handleMessage(message: ToWorker): void {
 function playStep(step: LessonStep): void {
   const { began: from, ended: to } = step;
   lessonStep = step;
-  if (player === null || playground === null) return;
-  const { atMs, actions } = playground.moment;
-  if (atMs > from.atMs || actions > from.actions) {
-    const { script } = player;
-    restart(new Playground(script.start, rulesOf));
-    player = new ScriptPlayer(script);
-  }
-  player.end = from;
+  if (mode.kind !== 'lesson') return;
+
+  const { atMs, actions } = mode.cluster.moment;
+  const hasPassedStart = atMs > from.atMs || actions > from.actions;
+  const { cluster, player } = hasPassedStart
+    ? startLesson(mode.player.script, mode.eventsMs)
+    : mode;
+
   // The skipped part gets frames too, so that the user can go back into it.
+  player.end = from;
   const past: FrameMessage[] = [];
   const frameMs = Math.max(FRAME_MS, from.atMs / PAST_FRAMES);
-  while (!player.advance(playground, frameMs)) past.push(...takeFrame());
+  while (!player.advance(cluster, frameMs)) past.push(...takeFrame());
   post({ type: 'past', frames: [...past, ...takeFrame()] });
+
   player.end = to;
   postFrame();
 }
 
+/** Replays a shared run to its end, and leaves it in free play. */
 function load(script: Script): void {
   const cluster = new Playground(script.start, rulesOf);
   restart(cluster);
+
   const past: FrameMessage[] = [];
   const replayer = new ScriptPlayer(script);
   replayer.end = { actions: script.actions.length, atMs: script.atMs };
@@ -183,18 +188,24 @@ function load(script: Script): void {
     past.push(...takeFrame());
   }
   post({ type: 'past', frames: past });
+
   // The frames stop just before the end of the script. Replay the rest exactly.
   for (const action of script.actions.slice(cluster.moment.actions)) cluster.redo(action);
   cluster.goTo(script);
   postFrame();
 }
 
-function restart(next: Playground): void {
-  playground = next;
-  player = null;
-  sentLines = 0;
-  sentMoment = NO_MOMENT;
-  sentCallsFingerprint = '';
+function startLesson(script: Script, eventsMs: readonly number[]): Lesson {
+  const cluster = new Playground(script.start, rulesOf);
+  restart(cluster);
+  mode = { kind: 'lesson', cluster, player: new ScriptPlayer(script), eventsMs };
+  return mode;
+}
+
+/** Begins a new run in free play, and sends its first frame. */
+function restart(cluster: Playground): void {
+  mode = { kind: 'free-play', cluster };
+  frameBuilder.restart();
   post({ type: 'restarted' });
   postFrame();
 }
@@ -205,36 +216,14 @@ function postFrame(): void {
 
 /** Returns the current frame and marks it as sent. The array is empty if nothing has changed. */
 function takeFrame(): readonly FrameMessage[] {
-  if (playground === null) return [];
-  const { moment } = playground;
-  const isNew = moment.atMs !== sentMoment.atMs || moment.events !== sentMoment.events;
-  if (!isNew && moment.actions === sentMoment.actions) return [];
-  sentMoment = moment;
-  const lines = playground.feed(sentLines);
-  sentLines += lines.length;
-  const latestCalls = playground.calls().slice(-CALLS_MAX);
-  const fingerprint = latestCalls.map(({ call, outcome }) => `${call}${outcome}`).join();
-  const changedCalls = fingerprint === sentCallsFingerprint ? null : latestCalls;
-  sentCallsFingerprint = fingerprint;
-  const values = player === null ? {} : readValues(playground);
-  return [
-    { type: 'frame', status: playground.status(), moment, values, lines, calls: changedCalls },
-  ];
-}
-
-function readValues(cluster: Playground): NodeValues {
-  return Object.fromEntries(
-    [...cluster.names()].map(([node, name]) => [
-      name,
-      cluster.keys(node, VALUES_MAX).map(({ key, value }) => `${key}=${value}`),
-    ]),
-  );
+  if (mode.kind === 'not-started') return [];
+  return frameBuilder.take(mode.cluster, /* withValues */ mode.kind === 'lesson');
 }
 
 function answer(id: number, request: WorkerRequest): void {
-  if (playground === null) return;
+  if (mode.kind === 'not-started') return;
   try {
-    post({ type: 'answer', id, answer: handleRequest(playground, request) });
+    post({ type: 'answer', id, answer: handleRequest(mode.cluster, request) });
   } catch (error) {
     post({ type: 'refused', id, reason: errorMessage(error) });
   }
@@ -282,10 +271,10 @@ function findMostUpToDateNode(cluster: Playground): number {
 
 /** Rewinds to `moment` by replaying the script up to it. The dashboard keeps its earlier frames. */
 function fork(cluster: Playground, moment: Moment): void {
-  playground = Playground.replay(scriptUntil(cluster.script, moment), rulesOf);
-  player = null;
-  sentLines = playground.feed().length;
-  sentCallsFingerprint = '';
+  const rewound = Playground.replay(scriptUntil(cluster.script, moment), rulesOf);
+  mode = { kind: 'free-play', cluster: rewound };
+  frameBuilder.fork(rewound);
+
   post({ type: 'forked', atMs: moment.atMs });
   postFrame();
 }

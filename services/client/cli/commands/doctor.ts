@@ -16,6 +16,7 @@ import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import { nodeProfiles, proxyProfiles, TlsProblem } from '#runtime/tls/index.js';
 import { shellQuote } from '#core/text/shell-quote.js';
 import type { Invocation } from '../invocation.js';
+import { queryStatus, viewOf, viewsOf, type Answer } from '../doctor/answer.js';
 import { checkArchive } from '../doctor/archive.js';
 import {
   checkCertificates,
@@ -23,18 +24,13 @@ import {
   tryLoadProfiles,
   type Profiles,
 } from '../doctor/certificates.js';
+import { checkClocks, checkHealth, checkIdentity, checkNonMembers } from '../doctor/cluster.js';
 import {
-  queryStatus,
-  checkClocks,
-  checkHealth,
-  checkIdentity,
-  checkNonMembers,
   combineNodeViews,
   currentNodes,
   findName,
-  type Answer,
   type ExpectedCluster,
-} from '../doctor/cluster.js';
+} from '../doctor/membership.js';
 import { checkEtcdMember } from '../doctor/etcd.js';
 import { checkDisk } from '../doctor/disk.js';
 import {
@@ -170,11 +166,11 @@ async function checkCluster(invocation: Invocation, plan: CheckPlan): Promise<Do
   const findings = [
     ...(answers === null ? [CLUSTER_SKIPPED] : checkAnswers(plan, answers, view)),
     ...(view === null ? [] : [...checkHealth(view), ...checkNonMembers(view, format)]),
-    ...checkClusterCertificates((answers ?? []).map((answer) => answer.view)),
+    ...checkClusterCertificates((answers ?? []).map(viewOf)),
   ];
   // Only a client asks the proxies.
   if (answers !== null && view !== null && plan.expected === null)
-    findings.push(checkArchive(answers.map((answer) => answer.view?.archive)));
+    findings.push(checkArchive(answers.map((answer) => viewOf(answer)?.archive)));
   return { findings, view, isUnavailable: answers !== null && view === null };
 }
 
@@ -210,7 +206,7 @@ function combineAnswers(
   answers: readonly Answer[],
 ): ClusterView | null {
   if (expected !== null) return combineNodeViews(nodes ?? expected.nodes, answers);
-  return answers.find(({ view }) => view !== null)?.view ?? null;
+  return viewsOf(answers)[0] ?? null;
 }
 
 function checkAnswers(
@@ -219,7 +215,7 @@ function checkAnswers(
   cluster: ClusterView | null,
 ): Finding[] {
   const findings = [checkClocks(answers)];
-  if (answers.every(({ view }) => view === null)) {
+  if (answers.every((answer) => answer.kind === 'failed')) {
     const [first] = answers;
     findings.push(
       badFinding('cluster', first?.failure ?? '', 'start the services, and check their logs'),

@@ -1,8 +1,10 @@
 import type { NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import { evaluateHealth, unknownNodeState } from '#runtime/rpc/admin/admin.js';
 import { parseNodeList } from '#runtime/config/index.js';
-import { checkHealth, combineNodeViews, currentNodes } from './cluster.js';
+import type { Answer } from './answer.js';
+import { checkHealth } from './cluster.js';
 import { checkHistory } from './history.js';
+import { combineNodeViews, currentNodes } from './membership.js';
 
 const MIB = 1024 * 1024;
 
@@ -58,7 +60,10 @@ test('after a replacement, the doctor checks the new node and not the removed on
     clockMs: 0,
     ...evaluateHealth([node]),
   };
-  const answers = [null, bob].map((view) => ({ view, failure: '', aheadMs: 0 }));
+  const answers: Answer[] = [
+    { kind: 'failed', failure: 'refused' },
+    { kind: 'answered', view: bob, aheadMs: 0 },
+  ];
   const nodes = parseNodeList('1=ada:6787,2=bob:6787') ?? [];
   const hosts = (clusterName: string) =>
     currentNodes({ clusterName, nodes }, answers).map(({ host }) => host);
@@ -71,8 +76,8 @@ type Report = Partial<NodeState> & { readonly clusterId: string };
 /** Returns the findings for nodes that say this about themselves. A node with null does not answer. */
 function findingsFor(...reports: (Report | null)[]) {
   const members = reports.map((_, at) => `${at + 1}=host${at + 1}:6787`).join();
-  const answers = reports.map((report, at) => {
-    if (report === null) return { view: null, failure: 'refused', aheadMs: 0 };
+  const answers = reports.map((report, at): Answer => {
+    if (report === null) return { kind: 'failed', failure: 'refused' };
     const state = {
       ...unknownNodeState(at + 1, `n${at + 1}`),
       incarnation: 'x',
@@ -81,7 +86,7 @@ function findingsFor(...reports: (Report | null)[]) {
     };
     const node = { state, address: '', connected: true, silentMs: 0, reads: 0, writes: 0 };
     const view = { clusterId: report.clusterId, servedBy: state.name, queued: 0, clockMs: 0 };
-    return { view: { ...view, ...evaluateHealth([node]) }, failure: '', aheadMs: 0 };
+    return { kind: 'answered', view: { ...view, ...evaluateHealth([node]) }, aheadMs: 0 };
   });
   const view = combineNodeViews(parseNodeList(members) ?? [], answers);
   return view === null ? [] : checkHealth(view);

@@ -66,9 +66,11 @@ export const doctor: Command<[], DoctorOptions> = {
       invocation,
       chooseRole(invocation, options),
     );
+
     const { print } = invocation;
     if (print.isJson) print.json(findings);
     else for (const finding of findings) print.line(formatFinding(invocation, finding));
+
     const health = view === null ? ExitCode.ok : exitCodeForHealth(view);
     if (health !== ExitCode.ok) return health;
     if (isUnavailable) return ExitCode.unavailable;
@@ -83,30 +85,48 @@ function chooseRole({ cli, settings }: Invocation, options: DoctorOptions): Host
     const hasExplicitTarget = (endpoints ?? node ?? settings.clusterId ?? null) !== null;
     return hasExplicitTarget ? 'client' : inferHostRole(cli.environment, cli.directory);
   }
+
   const role = ROLES.find((each) => each === given);
   if (role === undefined) throw new UsageError(`--as ${given}: expected ${ROLES.join(', ')}`);
   return role;
 }
 
-/** What is checked on this host, depending on its role. */
-interface CheckPlan {
+/** What is checked on this host. The kinds differ in whom they ask about the cluster. */
+type CheckPlan = AskProxies | AskNodes | AskEtcd;
+
+/** The checks of the host itself. */
+interface HostChecks {
+  /** The processes whose ports this host must reach. */
   readonly targets: readonly Target[];
-  /** The `host:port` of each target, in the same order. */
-  readonly addresses: readonly string[];
-  /** The cluster that the settings describe. Null for a client, which knows only endpoints. */
-  readonly expected: ExpectedCluster | null;
-  /** The nodes that are the targets, after the cluster was asked for its members. */
-  readonly nodes?: readonly NodeAddress[];
-  /** The id or the name that the cluster must have, or null for any cluster. */
-  readonly clusterId: string | null;
   /** The TLS settings of each kind of connection, or the error that they caused. */
   readonly profiles: Profiles | TlsProblem;
   /** Only a node has a data directory. */
   readonly dataDirectory: string | null;
   /** Warnings about settings that are ignored or look wrong. */
   readonly warnings: readonly string[];
-  /** The etcd cluster behind this proxy, or null. Its members are then the targets. */
-  readonly etcd: EtcdBackend | null;
+}
+
+/** A client knows only endpoints. One answer covers all nodes. */
+interface AskProxies extends HostChecks {
+  readonly kind: 'ask-proxies';
+  readonly endpoints: readonly string[];
+  /** The id or the name that the cluster must have, or null for any cluster. */
+  readonly clusterId: string | null;
+}
+
+/** A node or a proxy asks each node about itself. */
+interface AskNodes extends HostChecks {
+  readonly kind: 'ask-nodes';
+  /** The cluster that the settings describe. */
+  readonly expected: ExpectedCluster;
+  /** The nodes to ask. They are those of the settings, until `withCurrentMembers` corrects them. */
+  readonly nodes: readonly NodeAddress[];
+}
+
+/** A proxy in front of etcd asks etcd's members. */
+interface AskEtcd extends HostChecks {
+  readonly kind: 'ask-etcd';
+  readonly etcd: EtcdBackend;
 }
 
 interface DoctorReport {
@@ -119,10 +139,14 @@ interface DoctorReport {
 
 async function runChecks(invocation: Invocation, role: HostRole): Promise<DoctorReport> {
   const plan = await withCurrentMembers(invocation, planChecks(invocation, role), role);
-  const { targets, profiles, dataDirectory, etcd } = plan;
+  const { targets, profiles, dataDirectory } = plan;
+
   // This runs alone, because the time for reading certificates would otherwise count as network latency.
   const reachability = await Promise.all(targets.map(checkReachability));
-  const report = await (etcd === null ? checkCluster(invocation, plan) : checkEtcd(etcd));
+  const report = await (plan.kind === 'ask-etcd'
+    ? checkEtcd(plan.etcd)
+    : checkCluster(invocation, plan));
+
   const findings = [
     checkNodeVersion(),
     ...plan.warnings.map((warning) => warnFinding('settings', warning, '')),
@@ -140,14 +164,14 @@ async function withCurrentMembers(
   plan: CheckPlan,
   role: HostRole,
 ): Promise<CheckPlan> {
-  if (plan.expected === null || plan.etcd !== null) return plan;
+  if (plan.kind !== 'ask-nodes') return plan;
+
   const answers = (await queryTargets(invocation, plan)) ?? [];
   const nodes = currentNodes(plan.expected, answers);
   const targets = nodes.map((node) =>
     nodeTarget(node, role === 'node', findName(answers, node.id)),
   );
-  const addresses = nodes.map(({ host, port }) => endpointText(host, port));
-  return { ...plan, nodes, targets, addresses };
+  return { ...plan, nodes, targets };
 }
 
 async function checkEtcd(etcd: EtcdBackend): Promise<DoctorReport> {
@@ -157,21 +181,38 @@ async function checkEtcd(etcd: EtcdBackend): Promise<DoctorReport> {
   return { findings, view: null, isUnavailable: findings.every(({ grade }) => grade === 'bad') };
 }
 
-async function checkCluster(invocation: Invocation, plan: CheckPlan): Promise<DoctorReport> {
+async function checkCluster(
+  invocation: Invocation,
+  plan: AskProxies | AskNodes,
+): Promise<DoctorReport> {
   const answers = await queryTargets(invocation, plan);
-  const view = answers === null ? null : combineAnswers(plan, answers);
+  if (answers === null) return { findings: [CLUSTER_SKIPPED], view: null, isUnavailable: false };
+
+  const view = combineAnswers(plan, answers);
+  if (view === null) {
+    const findings = [
+      checkClocks(answers),
+      reportNoAnswer(answers),
+      ...checkSettings(plan, answers),
+    ];
+    return { findings, view, isUnavailable: true };
+  }
+
   const { cli, settings } = invocation;
-  const format = (words: string) =>
+  const formatCommand = (words: string) =>
     [cli.command, words, ...settings.connectionFlags.map(shellQuote)].join(' ');
-  const findings = [
-    ...(answers === null ? [CLUSTER_SKIPPED] : checkAnswers(plan, answers, view)),
-    ...(view === null ? [] : [...checkHealth(view), ...checkNonMembers(view, format)]),
-    ...checkClusterCertificates((answers ?? []).map(viewOf)),
-  ];
-  // Only a client asks the proxies.
-  if (answers !== null && view !== null && plan.expected === null)
-    findings.push(checkArchive(answers.map((answer) => viewOf(answer)?.archive)));
-  return { findings, view, isUnavailable: answers !== null && view === null };
+  const views = answers.map(viewOf);
+
+  const findings = [checkClocks(answers)];
+  // Two clusters have two lists of members, and NODES may be right for either.
+  if (view.conflict === undefined) findings.push(...checkSettings(plan, answers));
+  findings.push(
+    ...checkHealth(view),
+    ...checkNonMembers(view, formatCommand),
+    ...checkClusterCertificates(views),
+  );
+  if (plan.kind === 'ask-proxies') findings.push(checkArchive(views.map((each) => each?.archive)));
+  return { findings, view, isUnavailable: false };
 }
 
 const CLUSTER_SKIPPED = skippedFinding(
@@ -182,17 +223,23 @@ const CLUSTER_SKIPPED = skippedFinding(
 /** Reads the status of each target. Returns null if this host has no valid certificate for that. */
 async function queryTargets(
   invocation: Invocation,
-  plan: CheckPlan,
+  plan: AskProxies | AskNodes,
 ): Promise<readonly Answer[] | null> {
   const { profiles } = plan;
   if (profiles instanceof TlsProblem) return null;
+
+  const addresses =
+    plan.kind === 'ask-proxies'
+      ? plan.endpoints
+      : plan.nodes.map(({ host, port }) => endpointText(host, port));
+  // Accept nodes of any cluster, because `checkSettings` reports a wrong cluster as a finding of its own.
+  const clusterId = plan.kind === 'ask-proxies' ? plan.clusterId : null;
+
   try {
-    const readers = plan.addresses.map((address) => {
-      return {
-        address,
-        reader: invocation.cli.openStatus([address], profiles.client, plan.clusterId),
-      };
-    });
+    const readers = addresses.map((address) => ({
+      address,
+      reader: invocation.cli.openStatus([address], profiles.client, clusterId),
+    }));
     return await Promise.all(readers.map(({ reader, address }) => queryStatus(reader, address)));
   } catch (error) {
     if (error instanceof TlsProblem) return null;
@@ -200,71 +247,83 @@ async function queryTargets(
   }
 }
 
-/** A node or proxy has asked each node about itself. A client has asked proxies, and one answer covers all nodes. */
+/** Returns null if no process has answered. */
 function combineAnswers(
-  { expected, nodes }: CheckPlan,
+  plan: AskProxies | AskNodes,
   answers: readonly Answer[],
 ): ClusterView | null {
-  if (expected !== null) return combineNodeViews(nodes ?? expected.nodes, answers);
+  if (plan.kind === 'ask-nodes') return combineNodeViews(plan.nodes, answers);
   return viewsOf(answers)[0] ?? null;
 }
 
-function checkAnswers(
-  { expected }: CheckPlan,
-  answers: readonly Answer[],
-  cluster: ClusterView | null,
-): Finding[] {
-  const findings = [checkClocks(answers)];
-  if (answers.every((answer) => answer.kind === 'failed')) {
-    const [first] = answers;
-    findings.push(
-      badFinding('cluster', first?.failure ?? '', 'start the services, and check their logs'),
-    );
-  }
-  // Two clusters have two lists of members, and NODES may be right for either.
-  if (cluster?.conflict !== undefined) return findings;
-  if (expected !== null) return [...findings, ...checkIdentity(expected, answers)];
+function reportNoAnswer([first]: readonly Answer[]): Finding {
+  const failure = first?.kind === 'failed' ? first.failure : '';
+  return badFinding('cluster', failure, 'start the services, and check their logs');
+}
+
+/** Compares CLUSTER_NAME and NODES with the answers. */
+function checkSettings(plan: AskProxies | AskNodes, answers: readonly Answer[]): Finding[] {
+  if (plan.kind === 'ask-nodes') return checkIdentity(plan.expected, answers);
   const why =
     'a client has no NODES setting; on the host of a service, use --as node or --as proxy';
-  return [...findings, skippedFinding('list of nodes', why)];
+  return [skippedFinding('list of nodes', why)];
 }
 
 /** Loads the settings of the role. Throws a ConfigError that names all mistakes, as the service itself would. */
-function planChecks({ cli, settings }: Invocation, role: HostRole): CheckPlan {
-  const { environment, directory } = cli;
-  if (role === 'client') {
-    const { endpoints, clusterId, unreachableReason, tls } = settings;
-    if (unreachableReason !== null) throw new StatusUnavailable(unreachableReason);
-    const targets = endpoints.map(endpointTarget);
-    return {
-      targets,
-      addresses: endpoints,
-      clusterId,
-      profiles: { client: tls },
-      expected: null,
-      dataDirectory: null,
-      warnings: [],
-      etcd: null,
-    };
+function planChecks(invocation: Invocation, role: HostRole): CheckPlan {
+  switch (role) {
+    case 'client':
+      return planForClient(invocation);
+    case 'node':
+      return planForNode(invocation);
+    case 'proxy':
+      return planForProxy(invocation);
   }
-  const load = role === 'node' ? loadNodeConfig : loadProxyConfig;
-  const config = load([], environment, directory);
-  const { clusterName, nodes } = config;
-  const etcd = 'backend' in config ? config.backend : null;
+}
+
+function planForClient({ settings }: Invocation): AskProxies {
+  const { endpoints, clusterId, unreachableReason, tls } = settings;
+  if (unreachableReason !== null) throw new StatusUnavailable(unreachableReason);
+
   return {
-    etcd,
-    targets:
-      etcd?.addresses.map(memberTarget) ?? nodes.map((node) => nodeTarget(node, role === 'node')),
-    addresses: nodes.map(({ host, port }) => endpointText(host, port)),
-    expected: { clusterName, nodes },
-    // Accept any cluster here, because a wrong cluster is reported as a finding of its own.
-    clusterId: null,
-    profiles: tryLoadProfiles(() =>
-      // Only a proxy has the setting `backend`. It is null if the proxy serves Relevo's nodes and not etcd.
-      'backend' in config ? proxyProfiles(config, config.backend === null) : nodeProfiles(config),
-    ),
-    warnings: config.warnings,
-    dataDirectory: 'dataDirectory' in config ? config.dataDirectory : null,
+    kind: 'ask-proxies',
+    endpoints,
+    clusterId,
+    targets: endpoints.map(endpointTarget),
+    profiles: { client: tls },
+    dataDirectory: null,
+    warnings: [],
+  };
+}
+
+function planForNode({ cli }: Invocation): AskNodes {
+  const config = loadNodeConfig([], cli.environment, cli.directory);
+  const { nodes, dataDirectory, warnings } = config;
+  const profiles = tryLoadProfiles(() => nodeProfiles(config));
+
+  const targets = nodes.map((node) => nodeTarget(node, /* needsPeerPort */ true));
+  return { kind: 'ask-nodes', expected: config, nodes, targets, profiles, dataDirectory, warnings };
+}
+
+function planForProxy({ cli }: Invocation): AskNodes | AskEtcd {
+  const config = loadProxyConfig([], cli.environment, cli.directory);
+  const { nodes, backend: etcd, warnings } = config;
+  const profiles = tryLoadProfiles(() => proxyProfiles(config, etcd === null));
+
+  if (etcd !== null) {
+    const targets = etcd.addresses.map(memberTarget);
+    return { kind: 'ask-etcd', etcd, targets, profiles, dataDirectory: null, warnings };
+  }
+
+  const targets = nodes.map((node) => nodeTarget(node, /* needsPeerPort */ false));
+  return {
+    kind: 'ask-nodes',
+    expected: config,
+    nodes,
+    targets,
+    profiles,
+    dataDirectory: null,
+    warnings,
   };
 }
 

@@ -78,11 +78,16 @@ const DEFAULT_TTL_SECONDS = 10;
 const WITHDRAW_TIMEOUT_MS = 1_000;
 /** The pause before a waiter enters again. */
 const RETRY_MS = 200;
+/** The revision of a candidate that has not written its key yet. */
+const NOT_ENTERED = 0;
 
 /** The locks and elections of a client and its namespaces: what `close` must end or wait for. */
 export class ClientLocks {
+  /** One for each `acquire` or `tryAcquire` that is still trying to win. */
   readonly waits = new Set<AbortController>();
-  readonly functions = new Set<Promise<unknown>>();
+  /** One for each `work` that `runAsOwner` runs under a lock. */
+  readonly runningWork = new Set<Promise<unknown>>();
+  /** The waiters and the owners. Each is listed from its creation until its end. */
   readonly candidates = new Set<Candidate>();
   /** @internal */
   readonly calls: Calls;
@@ -99,16 +104,18 @@ export class ClientLocks {
   }
 
   /**
-   * Ends the waits, and signals the owners. Returns the `functions` that still run under a lock, and `release`, which
-   * revokes the leases. Call that after the functions and the writes in flight have ended. Until then, the leases are
-   * renewed.
+   * Ends the waits, and signals the owners. Returns the `runningWork`, and `release`, which revokes the owners' leases.
+   * Until then, they are renewed. Call it only after that work and the writes in flight have ended. Otherwise:
+   * 1. A job under a lock sends a write, and the program closes the client.
+   * 2. The lease is revoked at once, so another program wins the lock.
+   * 3. The job's write arrives while the new owner works.
    */
   close() {
     this.#isClosed = true;
     for (const wait of this.waits) wait.abort();
     const revocations = [...this.candidates].map((candidate) => Candidate.handleClose(candidate));
     return {
-      functions: [...this.functions],
+      runningWork: [...this.runningWork],
       release: () => Promise.allSettled(revocations.map((revoke) => revoke())),
     };
   }
@@ -125,7 +132,7 @@ function throwIfClosed({ locks, name }: Candidacy): void {
 
 /** Enters as a candidate, and resolves when all older candidates are gone. */
 export async function acquire(candidacy: Candidacy, options: LockOptions): Promise<Candidate> {
-  return (await compete(candidacy, options, /* shouldWait */ true)).candidate;
+  return (await competeWithRetries(candidacy, options, /* shouldWait */ true)).candidate;
 }
 
 /** Like `acquire`, but withdraws and resolves with null if there is an older candidate. */
@@ -133,16 +140,26 @@ export async function tryAcquire(
   candidacy: Candidacy,
   options: LockOptions,
 ): Promise<Candidate | null> {
-  const { candidate, hasWon } = await compete(candidacy, options, /* shouldWait */ false);
+  const { candidate, hasWon } = await competeWithRetries(
+    candidacy,
+    options,
+    /* shouldWait */ false,
+  );
   return hasWon ? candidate : null;
 }
 
-/** A candidate owns nothing yet. So if an outage has cost it its lease, or has made a call fail, it enters again. */
-async function compete(candidacy: Candidacy, options: LockOptions, shouldWait: boolean) {
+/**
+ * A waiter owns nothing yet, so it can safely enter again after an outage:
+ * 1. A candidate waits behind the owner, and cannot reach the cluster for longer than its time to live.
+ * 2. Its keep-alive gives up, so `Candidate.compete` rejects with `lease-not-found`.
+ * 3. When the cluster answers again, this loop revokes the old lease. A new candidate enters at the end of the queue.
+ */
+async function competeWithRetries(candidacy: Candidacy, options: LockOptions, shouldWait: boolean) {
   const { locks, name } = candidacy;
   // This throws for an invalid name, before a lease is granted.
   selectCandidates(name);
   throwIfClosed(candidacy);
+
   const wait = new AbortController();
   const deadline = new Deadline(
     locks.calls,
@@ -151,8 +168,8 @@ async function compete(candidacy: Candidacy, options: LockOptions, shouldWait: b
     wait.signal,
     () => `${quoteText(name)} was not won`,
   );
-  const { waits } = locks;
-  waits.add(wait);
+  locks.waits.add(wait);
+
   let candidate: Candidate | undefined;
   try {
     for (;;) {
@@ -162,27 +179,38 @@ async function compete(candidacy: Candidacy, options: LockOptions, shouldWait: b
         candidate = await Candidate.create(candidacy, options.ttl, deadline);
         return { candidate, hasWon: await candidate.compete(shouldWait) };
       } catch (error) {
-        const outlivesOutage = shouldWait && locks.calls.hasEverConnected;
-        const mayPass = hasCode(error, 'lease-not-found') || (outlivesOutage && isTransient(error));
         const { signal } = deadline.cancellingOptions();
-        if (!mayPass || signal.aborted) throw error;
+        if (!shouldRetry(error, locks, shouldWait) || signal.aborted) throw error;
         await sleepUnlessAborted(RETRY_MS, signal);
       }
     }
   } catch (error) {
     throwIfClosed(candidacy);
     const [explained] = await Promise.all([
-      withHolder(deadline.explain(error), candidacy, candidate?.revision ?? 0),
+      withHolder(deadline.explain(error), candidacy, candidate?.revision ?? NOT_ENTERED),
       candidate?.release({ timeoutMs: WITHDRAW_TIMEOUT_MS }).catch(() => undefined),
     ]);
     throw explained;
   } finally {
-    waits.delete(wait);
+    locks.waits.delete(wait);
   }
 }
 
+function shouldRetry(error: unknown, locks: ClientLocks, shouldWait: boolean): boolean {
+  if (hasCode(error, 'lease-not-found')) return true;
+
+  // A client that has never connected may have a wrong address. An endless wait would hide that.
+  const outlivesOutage = shouldWait && locks.calls.hasEverConnected;
+  return outlivesOutage && isTransient(error);
+}
+
+const isTransient = (error: unknown): boolean =>
+  error instanceof RelevoError &&
+  error.outcome !== 'refused' &&
+  !['not-owner', 'malformed'].includes(error.code);
+
 /**
- * Adds the holder to the timeout of a candidate that has entered at `revision`, or 0 if it has not. This needs a read,
+ * Adds the holder to the timeout of a candidate that has entered at `revision`. This needs a read,
  * because a waiter knows only its predecessor. The error stays as it is if the read fails, or finds no older key.
  */
 async function withHolder(
@@ -190,7 +218,9 @@ async function withHolder(
   { keys, locks, name }: Candidacy,
   revision: number,
 ): Promise<unknown> {
-  if (!hasCode(error, 'timeout') || revision === 0 || locks.calls.peer === null) return error;
+  if (!hasCode(error, 'timeout') || revision === NOT_ENTERED || locks.calls.peer === null)
+    return error;
+
   const options = { ...OLDEST, maxCreateRevision: revision - 1, timeoutMs: WITHDRAW_TIMEOUT_MS };
   const read = await keys.range(selectCandidates(name), options).catch(() => null);
   const holder = read?.pairs[0];
@@ -202,11 +232,6 @@ async function withHolder(
   );
 }
 
-const isTransient = (error: unknown): boolean =>
-  error instanceof RelevoError &&
-  error.outcome !== 'refused' &&
-  !['not-owner', 'malformed'].includes(error.code);
-
 /** Runs `work`, and releases the lock. It resolves only if the lock was held all the time. */
 export async function runAsOwner(
   candidacy: Candidacy,
@@ -214,7 +239,8 @@ export async function runAsOwner(
   work: (lock: HeldLock) => unknown,
 ): Promise<unknown> {
   throwIfClosed(candidacy);
-  const { functions } = candidacy.locks;
+  const { runningWork } = candidacy.locks;
+
   // `work` begins only when it is listed, because it may call `close` at once.
   const running = Promise.resolve().then(async () => {
     const result = await work(lock);
@@ -222,11 +248,12 @@ export async function runAsOwner(
     const text = `the lock ${quoteText(candidacy.name)} may have been lost while its function ran; check what the function did`;
     throw new RelevoError('not-owner', 'unknown', text);
   });
-  functions.add(running);
+
+  runningWork.add(running);
   try {
     return await running;
   } finally {
-    functions.delete(running);
+    runningWork.delete(running);
     // A failure must not hide the result of `work`. The lock then ends with its lease.
     const limit = lock.signal.aborted ? { timeoutMs: WITHDRAW_TIMEOUT_MS } : {};
     await lock.release(limit).catch(() => undefined);
@@ -256,6 +283,17 @@ export async function waitForChange(
   }
 }
 
+/**
+ * One attempt to win, with one lease and one key. It goes through these phases, and can end in any of them:
+ *
+ *   entering  It has a lease, and writes its key.
+ *   waiting   The key has its `#revision`. Older candidates may stand before it.
+ *   owning    It is the oldest (`#hasWon`), and watches its own key.
+ *   stopping  The client closes (`#mustStop`). The owner's work must end, but the lease is still renewed.
+ *   ended     It was released, or has lost its lease or its key (`#ownershipEnded`). Nothing renews the lease.
+ *
+ * The last two phases are abort signals, because they must cancel calls in flight.
+ */
 class Candidate implements Ownership {
   readonly key: string;
   readonly lease: LeaseId;
@@ -266,24 +304,20 @@ class Candidate implements Ownership {
   /** It is aborted with `#ownershipEnded`, or earlier by `close`. */
   readonly #mustStop = new AbortController();
   #hasWon = false;
-  /** The revision that created this candidate's key; 0 until `#enter` has written the key. */
-  #revision = 0;
+  /** The revision that created this candidate's key. */
+  #revision = NOT_ENTERED;
 
   private constructor(candidacy: Candidacy, deadline: Deadline, lease: LeaseId, leftMs: number) {
     this.key = selectCandidates(candidacy.name).prefix + lease.toString(16);
     this.lease = lease;
     this.#candidacy = candidacy;
     this.#deadline = deadline;
+
     const { leases, locks } = candidacy;
     locks.candidates.add(this);
     this.#keepAlive = leases.keepAlive(lease, leftMs);
     void this.#keepAlive.ended.then((error) => {
-      if (error === null) return;
-      const hasExpired = isTransient(error) || error.code === 'lease-not-found';
-      // The error's advice concerns the keep-alive, not the lock.
-      const cause = new RelevoError(error.code, error.outcome, error.reason);
-      const reason = `its lease is lost: ${locks.calls.explainTimeout(cause).message}`;
-      this.#endOwnership(reason, hasExpired && !this.#hasWon ? 'lease-not-found' : 'not-owner');
+      if (error !== null) this.#onLeaseLost(error);
     });
   }
 
@@ -299,7 +333,9 @@ class Candidate implements Ownership {
       deadline.cancellingOptions(),
     );
     throwIfClosed(candidacy);
-    return new Candidate(candidacy, deadline, lease, requestedAt + 1_000 * ttl - performance.now());
+
+    const leftMs = requestedAt + 1_000 * ttl - performance.now();
+    return new Candidate(candidacy, deadline, lease, leftMs);
   }
 
   get revision(): number {
@@ -337,16 +373,20 @@ class Candidate implements Ownership {
       this.#hasWon = await this.#becomeOldest(shouldWait);
     } catch (error) {
       if (!this.signal.aborted) throw error;
+      // The abort has only cancelled a call. Its reason says why this candidate has ended.
       const { code, message } = this.signal.reason as RelevoError;
       throw new RelevoError(code, 'not-done', message);
     }
-    if (!this.#hasWon) await this.release(this.#deadline.cancellingOptions());
-    else {
-      this.#watchOwnKey().catch((error: unknown) => {
-        if (!this.signal.aborted) this.#endOwnership((error as Error).message);
-      });
+
+    if (!this.#hasWon) {
+      await this.release(this.#deadline.cancellingOptions());
+      return false;
     }
-    return this.#hasWon;
+
+    this.#watchOwnKey().catch((error: unknown) => {
+      if (!this.signal.aborted) this.#endOwnership((error as Error).message);
+    });
+    return true;
   }
 
   /**
@@ -374,6 +414,7 @@ class Candidate implements Ownership {
       candidate.#endOwnership('the client was closed');
       return leases.revoke(candidate.lease).catch(() => undefined);
     };
+
     candidate.#mustStop.abort(
       new RelevoError('closed', 'not-done', `the client closes, and gives up ${quoteText(name)}`),
     );
@@ -425,10 +466,12 @@ class Candidate implements Ownership {
         ...newestTwo,
         maxCreateRevision: this.#revision,
       });
+
       // The range goes backwards from this candidate's revision, so its own key comes first.
       const [own, predecessor] = pairs;
       if (own?.keyText !== this.key) this.#endOwnership('its key was deleted');
       this.signal.throwIfAborted();
+
       if (predecessor === undefined) return true;
       if (!isCandidate(predecessor))
         throw new RelevoError('key-in-use', 'refused', describeHolder(name, predecessor));
@@ -450,10 +493,22 @@ class Candidate implements Ownership {
     }
   }
 
+  #onLeaseLost(error: RelevoError): void {
+    // The error's advice concerns the keep-alive, not the lock.
+    const cause = new RelevoError(error.code, error.outcome, error.reason);
+    const reason = `its lease is lost: ${this.#candidacy.locks.calls.explainTimeout(cause).message}`;
+
+    // `shouldRetry` accepts `lease-not-found`, but never `not-owner`.
+    const hasExpired = isTransient(error) || error.code === 'lease-not-found';
+    const mayEnterAgain = hasExpired && !this.#hasWon;
+    this.#endOwnership(reason, mayEnterAgain ? 'lease-not-found' : 'not-owner');
+  }
+
   #endOwnership(reason: string, code = 'not-owner'): void {
     const { locks, name } = this.#candidacy;
     locks.candidates.delete(this);
     this.#keepAlive.stop();
+
     const error = new RelevoError(
       code,
       'refused',

@@ -512,12 +512,12 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
    * ```
    */
   close(timeoutMs: number = CLOSE_TIMEOUT_MS): Promise<void> {
-    const { functions, release } = this.locks.close();
-    const isIdle = functions.length + this.updates.pending.length === 0;
+    const { runningWork, release } = this.locks.close();
+    const isIdle = runningWork.length + this.updates.pending.length === 0;
     // A function may begin more updates.
     const work = isIdle
       ? null
-      : Promise.allSettled(functions).then(() => Promise.all(this.updates.pending));
+      : Promise.allSettled(runningWork).then(() => Promise.all(this.updates.pending));
     return this.#calls.close(timeoutMs, release, work);
   }
 

@@ -6,11 +6,7 @@ const REPORT: EndReport = {
   stopSignal: 'SIGKILL',
   exitedMs: 3,
   wasLeader: true,
-  hadLeader: true,
-  majorityLeft: true,
-  obstacles: 'ada is stopped; to continue: start ada',
-  takeover: { leader: 'bob', term: 2, electedMs: 62, firstWriteMs: 64 },
-  measurementProblem: null,
+  outcome: { kind: 'takeover', leader: 'bob', term: 2, electedMs: 62, firstWriteMs: 64 },
 };
 
 describe('the report', () => {
@@ -30,13 +26,12 @@ describe('the report', () => {
   });
 
   test('says why there is no takeover', () => {
-    const none: EndReport = { ...REPORT, takeover: null };
-    expect(describeEnd({ ...none, majorityLeft: false })).toContain('start ada');
-    expect(describeEnd({ ...none, wasLeader: false })).toContain('it was not the leader');
-    expect(describeEnd({ ...none, wasLeader: false, hadLeader: false })).toContain(
-      'there is no leader yet',
-    );
-    expect(describeEnd({ ...none, measurementProblem: 'no leader in time' })).toContain(
+    const textOf = (outcome: EndReport['outcome']) => describeEnd({ ...REPORT, outcome });
+    const obstacles = 'ada is stopped; to continue: start ada';
+    expect(textOf({ kind: 'no-majority', obstacles })).toContain('start ada');
+    expect(textOf({ kind: 'leader-stays' })).toContain('it was not the leader');
+    expect(textOf({ kind: 'no-leader-yet' })).toContain('there is no leader yet');
+    expect(textOf({ kind: 'not-measured', problem: 'no leader in time' })).toContain(
       'no leader in time',
     );
   });

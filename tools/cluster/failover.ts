@@ -14,7 +14,6 @@ import { describeObstacles, findMajority, namesIn, type Cut } from './majority.j
 import type { ClusterProcess } from './process.js';
 
 const POLL_MS = 3;
-const NOT_MEASURED = 'the measurement was stopped';
 
 /** SIGSTOP pauses the node: its connections stay open, but it answers nothing. */
 export type StopSignal = 'SIGKILL' | 'SIGTERM' | 'SIGSTOP';
@@ -27,21 +26,23 @@ export interface EndReport {
   /** When the process had exited, or null if it is only paused. */
   readonly exitedMs: number | null;
   readonly wasLeader: boolean;
-  /** Whether the cluster had a leader before the signal, or null if no proxy answered. */
-  readonly hadLeader: boolean | null;
-  /**
-   * The takeover is null if the node was not the leader, too few nodes are left for an election, or the caller stopped
-   * waiting.
-   */
-  readonly takeover: Takeover | null;
-  readonly majorityLeft: boolean;
-  /** The nodes that are down and the links that are cut, with the commands that undo this. */
-  readonly obstacles: string;
-  /** Why an expected takeover was not observed, or null in all other cases. */
-  readonly measurementProblem: string | null;
+  readonly outcome: Outcome;
 }
 
-export interface Takeover {
+/** What the signal means for writes. In each case but the first, enough nodes are left to elect a leader. */
+type Outcome =
+  /** `obstacles` names the nodes that are down and the links that are cut, with the commands that undo this. */
+  | { readonly kind: 'no-majority'; readonly obstacles: string }
+  /** No proxy answered before the signal. */
+  | { readonly kind: 'leader-unknown' }
+  | { readonly kind: 'no-leader-yet' }
+  | { readonly kind: 'leader-stays' }
+  | Takeover
+  /** The node was the leader, but the measurement has failed or was stopped. */
+  | { readonly kind: 'not-measured'; readonly problem: string };
+
+interface Takeover {
+  readonly kind: 'takeover';
   readonly leader: string;
   readonly term: number;
   /** When the new leader logged its election. If LOG_LEVEL hides that line, this is an upper bound. */
@@ -66,38 +67,32 @@ export async function endNode(
 ): Promise<EndReport> {
   const node = cluster.node(name);
   const pid = node.process.pid ?? 0;
+
+  // Prepare everything before the signal, so that it does not count as time of the failover.
   const cuts = await readCuts(cluster);
-  const response = await cluster.status().catch(() => null);
-  const before = response === null ? null : findLeader(response);
-  const wasLeader = before?.nodeId === node.id;
-  const client = wasLeader ? await connect() : null;
+  const oldStatus = await cluster.status().catch(() => null);
+  const oldLeader = oldStatus === null ? null : findLeader(oldStatus);
+  const wasLeader = oldLeader?.nodeId === node.id;
+  const probe = wasLeader ? { oldTerm: oldLeader.term, client: await connect() } : null;
   const logs = new Map(
     cluster.nodes.map((each) => [each.name, new LogReader(each.process.settings.logFile)]),
   );
+
   const sent = { atMs: performance.now(), wallMs: Date.now() };
   const exitedMs = await sendSignal(node.process, stopSignal, sent.atMs);
-  const majorityLeft = hasMajority(cluster, response, cuts);
-  const obstacles = describeObstacles(cluster.nodes, cuts);
-  const hadLeader = response === null ? null : before !== null;
-  const report = { name: node.name, pid, stopSignal, exitedMs, wasLeader, hadLeader };
-  const baseReport = {
-    ...report,
-    majorityLeft,
-    obstacles,
-    takeover: null,
-    measurementProblem: null,
-  };
-  if (client === null || !majorityLeft) return baseReport;
-  try {
+
+  let outcome: Outcome;
+  if (!hasMajority(cluster, oldStatus, cuts)) {
+    outcome = { kind: 'no-majority', obstacles: describeObstacles(cluster.nodes, cuts) };
+  } else if (probe !== null) {
     const deadlineMs = sent.atMs + cluster.failoverTimeoutMs;
-    const oldTerm = before?.term ?? 0;
-    const measurement = { cluster, oldTerm, sent, deadlineMs, logs, client, signal };
-    const takeover = await measureTakeover(measurement);
-    return { ...baseReport, takeover, measurementProblem: takeover === null ? NOT_MEASURED : null };
-  } catch (error) {
-    if (!(error instanceof RelevoError || error instanceof ClusterError)) throw error;
-    return { ...baseReport, measurementProblem: error.message };
+    outcome = await measureOutcome({ ...probe, cluster, sent, deadlineMs, logs, signal });
+  } else if (oldStatus === null) {
+    outcome = { kind: 'leader-unknown' };
+  } else {
+    outcome = { kind: oldLeader === null ? 'no-leader-yet' : 'leader-stays' };
   }
+  return { name: node.name, pid, stopSignal, exitedMs, wasLeader, outcome };
 }
 
 /** Sends `stopSignal` to a proxy, and returns a line that says what this means for clients. */
@@ -108,6 +103,7 @@ export async function endProxy(
 ): Promise<string> {
   const { name, pid } = proxy;
   await sendSignal(proxy, stopSignal, performance.now());
+
   const command = stopSignal === 'SIGSTOP' ? 'resume' : 'start';
   const effect = proxies.some(({ process }) => process.state === 'running')
     ? 'clients move to another proxy'
@@ -118,12 +114,12 @@ export async function endProxy(
 /** Whether the running nodes can elect a leader. */
 function hasMajority(
   { nodes }: Cluster,
-  before: ClusterResponse | null,
+  oldStatus: ClusterResponse | null,
   cuts: readonly Cut[],
 ): boolean {
-  const leader = before === null ? null : findLeader(before);
+  const leader = oldStatus === null ? null : findLeader(oldStatus);
   const voters = nodes.filter(({ id }) => {
-    const state = before?.nodes.find((view) => view.state?.nodeId === id)?.state;
+    const state = oldStatus?.nodes.find((view) => view.state?.nodeId === id)?.state;
     // A node with an older term, or without a status, was rejected by the others or is still starting.
     const hasCurrentTerm = state !== undefined && state.term >= (leader?.term ?? 0);
     return leader === null || hasCurrentTerm;
@@ -133,31 +129,38 @@ function hasMajority(
 
 /** Lists the events in order: `ada killed (SIGKILL, pid 4121) · gone 3 ms · bob elected 62 ms, term 2 · ...` */
 export function describeEnd(report: EndReport): string {
-  const { name, pid, stopSignal, exitedMs, takeover, wasLeader } = report;
+  const { name, pid, stopSignal, exitedMs, outcome, wasLeader } = report;
+
   const events: [ms: number, text: string][] = [];
   if (exitedMs !== null) {
     events.push([exitedMs, `${wasLeader ? 'leader gone' : 'gone'} ${formatMs(exitedMs)}`]);
   }
-  if (takeover !== null) {
-    const { leader, term, electedMs, firstWriteMs } = takeover;
+  if (outcome.kind === 'takeover') {
+    const { leader, term, electedMs, firstWriteMs } = outcome;
     events.push([electedMs, `${leader} elected ${formatMs(electedMs)}, term ${term}`]);
     if (firstWriteMs !== null)
       events.push([firstWriteMs, `first write acknowledged ${formatMs(firstWriteMs)}`]);
   }
+
   const parts = events.sort(([a], [b]) => a - b).map(([, text]) => text);
-  if (takeover === null) parts.push(explainNoTakeover(report));
-  return [`${name} ${SIGNAL_EFFECTS[stopSignal]} (${stopSignal}, pid ${pid})`, ...parts].join(
-    ' · ',
-  );
+  if (outcome.kind !== 'takeover') parts.push(explainNoTakeover(outcome));
+  const heading = `${name} ${SIGNAL_EFFECTS[stopSignal]} (${stopSignal}, pid ${pid})`;
+  return [heading, ...parts].join(' · ');
 }
 
-function explainNoTakeover(report: EndReport): string {
-  const { majorityLeft, obstacles, measurementProblem, hadLeader } = report;
-  if (!majorityLeft) return `no majority is left, so writes wait: ${obstacles}`;
-  if (measurementProblem !== null) return `${measurementProblem}; to see the leader: cluster`;
-  if (hadLeader === null) return 'the proxy does not answer, so the leader is unknown';
-  if (!hadLeader) return 'there is no leader yet, so writes wait';
-  return 'it was not the leader; writes continue';
+function explainNoTakeover(outcome: Exclude<Outcome, Takeover>): string {
+  switch (outcome.kind) {
+    case 'no-majority':
+      return `no majority is left, so writes wait: ${outcome.obstacles}`;
+    case 'leader-unknown':
+      return 'the proxy does not answer, so the leader is unknown';
+    case 'no-leader-yet':
+      return 'there is no leader yet, so writes wait';
+    case 'leader-stays':
+      return 'it was not the leader; writes continue';
+    case 'not-measured':
+      return `${outcome.problem}; to see the leader: cluster`;
+  }
 }
 
 const SIGNAL_EFFECTS: Readonly<Record<StopSignal, string>> = {
@@ -192,6 +195,16 @@ interface Measurement {
   readonly signal: AbortSignal | undefined;
 }
 
+async function measureOutcome(measurement: Measurement): Promise<Outcome> {
+  try {
+    const takeover = await measureTakeover(measurement);
+    return takeover ?? { kind: 'not-measured', problem: 'the measurement was stopped' };
+  } catch (error) {
+    if (!(error instanceof RelevoError || error instanceof ClusterError)) throw error;
+    return { kind: 'not-measured', problem: error.message };
+  }
+}
+
 /** Returns null if `signal` was aborted first. */
 async function measureTakeover(measurement: Measurement): Promise<Takeover | null> {
   const { sent, logs, signal } = measurement;
@@ -200,11 +213,13 @@ async function measureTakeover(measurement: Measurement): Promise<Takeover | nul
     waitForFirstWrite(measurement).then((atMs) => (atMs === null ? null : atMs - sent.atMs)),
   ]);
   if (elected === null || signal?.aborted === true) return null;
+
   const { leader, term, reportedMs } = elected;
   const wonAtMs = findElectionTime(logs.get(leader), term);
   const wonMs = wonAtMs === null ? reportedMs : Math.max(0, wonAtMs - sent.wallMs);
   // The proxy is polled, so it may report the election late. The leader was certainly elected before the first write.
-  return { leader, term, electedMs: Math.min(wonMs, firstWriteMs ?? Infinity), firstWriteMs };
+  const electedMs = Math.min(wonMs, firstWriteMs ?? Infinity);
+  return { kind: 'takeover', leader, term, electedMs, firstWriteMs };
 }
 
 interface Election {
@@ -224,6 +239,7 @@ async function waitForElection(measurement: Measurement): Promise<Election | nul
     }
     await pause(POLL_MS);
   }
+
   throw new ClusterError(
     'not-ready',
     `no new leader after ${Math.round((deadlineMs - sent.atMs) / 1_000)} s; the logs are in ${cluster.logDirectory}`,

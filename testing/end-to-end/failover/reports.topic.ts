@@ -18,11 +18,10 @@ describe('the report', () => {
       expect(report).toMatchObject({
         stopSignal: how,
         wasLeader: true,
-        majorityLeft: true,
-        measurementProblem: null,
+        outcome: { kind: 'takeover' },
       });
       expect(describeEnd(report)).toMatch(/ elected .* first write acknowledged/);
-      const { takeover } = report;
+      const takeover = report.outcome.kind === 'takeover' ? report.outcome : null;
       expect(takeover?.leader).not.toBe(leader);
       expect(takeover?.electedMs).toBeLessThanOrEqual(takeover?.firstWriteMs ?? 0);
       const won = new RegExp(
@@ -51,8 +50,11 @@ describe('the report', () => {
     const interrupt = new AbortController();
     process.onExit(() => interrupt.abort());
     const report = await endNode(cluster, leader, 'SIGKILL', connect, interrupt.signal);
-    expect(report).toMatchObject({ name: leader, wasLeader: true, takeover: null });
-    expect(report.measurementProblem).toContain('the measurement was stopped');
+    expect(report).toMatchObject({ name: leader, wasLeader: true });
+    expect(report.outcome).toEqual({
+      kind: 'not-measured',
+      problem: 'the measurement was stopped',
+    });
 
     const comeback = await rejoin(cluster, leader, () => cluster.start(leader), interrupt.signal);
     expect(comeback.type).toBe('interrupted');

@@ -115,7 +115,7 @@ async function endAll(
     const work = endNode(cluster, name, signal, () => invocation.client(), invocation.signal);
     const report = await showNoteIfSlow(invocation, 'waiting for a new leader', work);
     print(invocation, describeEnd(report));
-    if (report.measurementProblem !== null) exit = ExitCode.unavailable;
+    if (report.outcome.kind === 'not-measured') exit = ExitCode.unavailable;
   }
   for (const proxy of targets.filter(isProxy))
     print(invocation, await endProxy(cluster, proxy, signal));

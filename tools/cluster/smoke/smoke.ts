@@ -89,12 +89,13 @@ async function killAndRestartLeader(
     );
   const end = await endNode(cluster, leader, 'SIGKILL', () => Promise.resolve(client));
   log(describeEnd(end));
+  const majorityLeft = end.outcome.kind !== 'no-majority';
   // Without a majority, the writes continue only when the killed node is back.
-  if (end.majorityLeft) await waitForWrites(cluster, client);
+  if (majorityLeft) await waitForWrites(cluster, client);
   await cluster.start(leader);
   await cluster.waitUntilReady();
   log(`${leader} is back`);
-  if (!end.majorityLeft) await waitForWrites(cluster, client);
+  if (!majorityLeft) await waitForWrites(cluster, client);
 }
 
 /** Each write of the probe adds one revision. A slow host may take any time, while the writes continue. */

@@ -1,6 +1,19 @@
 /**
  * `up`, `replace` and `upgrade`. Each changes the plan, and then does only what the hosts still lack.
  * None terminates an instance.
+ *
+ * The plan is saved after each step, so the next run continues where an interrupted one has stopped:
+ *
+ *   a host is    if the plan has                          its next step
+ *   planned      no `instanceId`                          `launchHosts`
+ *   launched     no `installed`                           `installHosts`
+ *   installed    `installed` for its newest instance      `changeHosts`, if it should have something else
+ *   changing     also `isChanging`                        that change again, before any other
+ *   lost         an `instanceId` whose instance is gone   `launchHosts`; after `hasServed`, only by `replace`
+ *   relaunched   `installed` for an earlier instance      `installHosts`, and for a node `rejoin`
+ *
+ * Two steps concern the whole cluster. `restore` stays in the plan until the first node has the data. `recovery` stays
+ * until the cluster is healthy again, and only `replace` continues it.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { PROGRAM } from '#core/identity/versions.js';
@@ -9,7 +22,15 @@ import type { Cluster } from './cluster.js';
 import type { Ec2 } from './ec2.js';
 import { buildRelease, describeInstallation, makeCertificates, matchHost } from './installation.js';
 import { launchHosts, startHosts } from './instances.js';
-import { findLostNodes, isInstalled, isLowerVersion, namesOf, nodesOf, type Host } from './plan.js';
+import {
+  findLostNodes,
+  isInstalled,
+  isLowerVersion,
+  namesOf,
+  nodesOf,
+  type Host,
+  type Plan,
+} from './plan.js';
 import { planCluster, type UpOptions } from './planning.js';
 import { chooseSurvivor, recoverFrom } from './recovery.js';
 import { describeApp } from './status.js';
@@ -30,16 +51,19 @@ export async function up(ec2: Ec2, options: UpOptions): Promise<void> {
   const cluster = await planCluster(ec2, options);
   const { plan } = cluster;
   // This comes before the launch, so that a failed build costs nothing.
-  await releaseOf(cluster);
+  await ensureRelease(cluster);
+
   const missing = await startHosts(cluster);
-  if (plan.hasServed)
-    refuseLost(
-      cluster,
-      missing.filter((host) => host.instanceId !== undefined),
-    );
+  const lost = missing.filter((host) => host.instanceId !== undefined);
+  if (plan.hasServed) refuseIfReplaceIsNeeded(cluster, lost);
+
   await launchHosts(cluster, missing);
-  await matchCluster(cluster);
-  if (plan.appGroup !== undefined) console.log(`\n${describeApp(cluster)}`);
+  await reconcileHosts(cluster);
+  await printNextSteps(cluster);
+}
+
+async function printNextSteps(cluster: Cluster): Promise<void> {
+  if (cluster.plan.appGroup !== undefined) console.log(`\n${describeApp(cluster)}`);
   console.log('\nNext:');
   for (const [words, what] of NEXT_COMMANDS) console.log(`  ${COMMAND} ${words.padEnd(20)}${what}`);
 
@@ -56,19 +80,27 @@ export async function replace(cluster: Cluster, consent: Consent): Promise<void>
   cluster.requireFinished();
   const missing = await startHosts(cluster);
   if (plan.recovery === undefined) await renewCertificates(cluster);
+
   const lost = findLostNodes(plan, missing);
-  const isLost =
-    plan.recovery === undefined
-      ? 2 * lost.length > nodesOf(plan).length
-      : lost.some(({ name }) => name === plan.recovery?.survivor);
   // An interrupted run may have given the data to a new node, without noting that.
-  if (isLost && (await cluster.health()).state === 'down')
+  if (needsSurvivor(plan, lost) && (await cluster.health()).state === 'down')
     await chooseSurvivor(cluster, lost, consent);
   if (plan.recovery?.step === 'chosen') await recoverFrom(cluster, plan.recovery.survivor);
   // A missing login must show before a new instance costs money.
   else if (lost.length > 0) await cluster.requireRoot();
+
   await launchHosts(cluster, missing);
-  await matchCluster(cluster);
+  await reconcileHosts(cluster);
+}
+
+/** Whether a recovery must choose the node whose data stays. */
+function needsSurvivor(plan: Plan, lost: readonly Host[]): boolean {
+  const { recovery } = plan;
+  // A new recovery begins if a majority is lost.
+  if (recovery === undefined) return 2 * lost.length > nodesOf(plan).length;
+
+  // An unfinished recovery keeps its survivor, unless that node is now lost too.
+  return lost.some(({ name }) => name === recovery.survivor);
 }
 
 export interface UpgradeOptions {
@@ -88,6 +120,7 @@ export async function upgrade(cluster: Cluster, options: UpgradeOptions): Promis
         'Make a backup, and restore it into a new cluster: see docs/ec2.md#back-up-and-restore',
     );
   }
+
   const isDowngrade = isLowerVersion(PROGRAM.release, plan.version);
   if (isDowngrade && options.allowDowngrade !== true) {
     throw new Failure(
@@ -95,20 +128,24 @@ export async function upgrade(cluster: Cluster, options: UpgradeOptions): Promis
         `Update the clone. To go back on purpose, run: ${COMMAND} upgrade --allow-downgrade`,
     );
   }
-  refuseLost(
-    cluster,
-    plan.hosts.filter((host) => cluster.instanceOf(host) === undefined || !isInstalled(host)),
+
+  const lost = plan.hosts.filter(
+    (host) => cluster.instanceOf(host) === undefined || !isInstalled(host),
   );
+  refuseIfReplaceIsNeeded(cluster, lost);
   // An instance that was shutting down is gone only now.
-  refuseLost(cluster, await startHosts(cluster));
+  refuseIfReplaceIsNeeded(cluster, await startHosts(cluster));
+
   const release = await buildRelease(folder);
   if (release === plan.release) console.log('The cluster already has the release of this clone.');
   await makeCertificates(cluster, 'all');
+
   const raiseVersion = (): void => {
     if (!isDowngrade) plan.version = PROGRAM.release;
   };
   // The higher version counts as soon as one host keeps it. If the first host rolls back, none has it.
   await changeHosts(cluster, () => release, raiseVersion);
+
   plan.release = release;
   plan.version = PROGRAM.release;
   cluster.save();
@@ -127,38 +164,46 @@ async function renewCertificates(cluster: Cluster): Promise<void> {
   // A certificate contains the address, which a host gets at its first launch.
   if (hosts.some(({ address }) => address === undefined)) return;
   await makeCertificates(cluster, 'expiring');
+
   for (const host of hosts) {
     const { installed } = host;
+    // `reconcileHosts` later gives a new or changing host its certificates, with all else that it lacks.
     if (installed === undefined || !isInstalled(host) || !cluster.runs(host) || host.isChanging)
       continue;
+
     const wanted = describeInstallation(cluster, host, installed.release);
-    if (wanted.rest === installed.rest || wanted.settings !== installed.settings) continue;
+    // `rest` is the checksum of all that changes without a restart, which includes the certificates.
+    const isUpToDate = wanted.rest === installed.rest;
+    const wouldRestart = wanted.settings !== installed.settings;
+    if (isUpToDate || wouldRestart) continue;
+
     console.log(`Updating ${host.name} ...`);
     await matchHost(cluster, host, installed.release);
     noteInstalled(cluster, host, installed.release);
   }
 }
 
-function refuseLost({ plan }: Cluster, lost: readonly Host[]): void {
+function refuseIfReplaceIsNeeded({ plan }: Cluster, lost: readonly Host[]): void {
   if (plan.recovery !== undefined)
     throw new Failure(`A recovery is not finished. Run: ${COMMAND} replace`);
   if (lost.length > 0)
     throw new Failure(`The cluster has lost ${namesOf(lost)}. Run: ${COMMAND} replace`);
 }
 
-/** Returns the release for a new host. Only a new cluster gets that of this clone. */
-async function releaseOf(cluster: Cluster): Promise<string> {
+/** Returns the release for a new host. A new cluster has none, so this builds that of this clone, and saves it. */
+async function ensureRelease(cluster: Cluster): Promise<string> {
   cluster.plan.release ??= await buildRelease(cluster.folder);
   cluster.save();
   return cluster.plan.release;
 }
 
-/** All instances must run. An installed host keeps its release. */
-async function matchCluster(cluster: Cluster): Promise<void> {
+/** Makes the hosts match the plan. All instances must run. An installed host keeps its release. */
+async function reconcileHosts(cluster: Cluster): Promise<void> {
   const { plan } = cluster;
-  const release = await releaseOf(cluster);
+  const release = await ensureRelease(cluster);
   const ownRelease = (host: Host) => host.installed?.release ?? release;
   await makeCertificates(cluster, 'expiring');
+
   const newHosts = plan.hosts.filter((host) => !isInstalled(host));
   if (newHosts.length > 0) {
     // A new node needs a majority of the others.
@@ -167,6 +212,7 @@ async function matchCluster(cluster: Cluster): Promise<void> {
         await waitFor(`the update of ${host.name}`, matchHost(cluster, host, ownRelease(host)));
     await installHosts(cluster, newHosts, release);
   }
+
   await changeHosts(cluster, ownRelease);
   await finish(cluster);
 }
@@ -176,22 +222,40 @@ async function installHosts(
   hosts: readonly Host[],
   release: string,
 ): Promise<void> {
-  const { plan } = cluster;
-  const [first] = hosts;
   // Empty nodes would form an empty cluster, so they come after the restored one.
-  if (plan.restore !== undefined && first !== undefined) {
-    await waitFor(`the restore on ${first.name}`, matchHost(cluster, first, release));
-    console.log(`Restored ${plan.restore.source} on ${first.name}.`);
-    [plan.restore, plan.isRestored] = [undefined, true];
-    noteInstalled(cluster, first, release);
-  }
-  // The others refuse a node with a new disk, because it has forgotten its votes. It must become a member again.
-  const refused = findLostNodes(plan, []);
+  const [first] = hosts;
+  if (first !== undefined) await restoreIfPlanned(cluster, first, release);
+
+  // No instance is missing any more, so the nodes without their data are the relaunched ones.
+  const relaunched = findLostNodes(cluster.plan, /* missing */ []);
+  await installInParallel(cluster, hosts, relaunched, release);
+  for (const node of relaunched) await rejoin(cluster, node, release);
+}
+
+async function restoreIfPlanned(cluster: Cluster, node: Host, release: string): Promise<void> {
+  const { plan } = cluster;
+  if (plan.restore === undefined) return;
+
+  await waitFor(`the restore on ${node.name}`, matchHost(cluster, node, release));
+  console.log(`Restored ${plan.restore.source} on ${node.name}.`);
+
+  plan.restore = undefined;
+  plan.isRestored = true;
+  noteInstalled(cluster, node, release);
+}
+
+async function installInParallel(
+  cluster: Cluster,
+  hosts: readonly Host[],
+  relaunched: readonly Host[],
+  release: string,
+): Promise<void> {
   const install = async (host: Host): Promise<void> => {
     await matchHost(cluster, host, release);
-    if (!refused.includes(host)) noteInstalled(cluster, host, release);
+    if (!relaunched.includes(host)) noteInstalled(cluster, host, release);
     console.log(`Installed ${host.name}.`);
   };
+
   // All installations must have ended before a failure ends this program, or the next run would meet them.
   const installations = hosts.filter((host) => !isInstalled(host)).map(install);
   const results = await waitFor(
@@ -199,17 +263,24 @@ async function installHosts(
     Promise.allSettled(installations),
   );
   for (const result of results) if (result.status === 'rejected') throw result.reason;
-  for (const node of refused) {
-    const id = nodesOf(plan).indexOf(node) + 1;
-    // An interrupted run may have done this already. If it has done only a part, `member replace` continues.
-    if (!(await cluster.isHealthyVoter(id)))
-      await waitFor(
-        `${node.name} to get the data`,
-        cluster.must(cluster.client, `relevo member replace ${id}`),
-      );
-    noteInstalled(cluster, node, release);
-    console.log(`${node.name} has the data, and is a voter again.`);
-  }
+}
+
+/**
+ * Makes a relaunched node a member again. Only then does it count as installed:
+ * 1. The node starts with a new disk. It has forgotten its votes, so the others refuse it.
+ * 2. The run is interrupted here.
+ * 3. `installed` still names the earlier instance, so the next run knows that the node must rejoin.
+ */
+async function rejoin(cluster: Cluster, node: Host, release: string): Promise<void> {
+  const id = nodesOf(cluster.plan).indexOf(node) + 1;
+  // An interrupted run may have done this already. If it has done only a part, `member replace` continues.
+  if (!(await cluster.isHealthyVoter(id)))
+    await waitFor(
+      `${node.name} to get the data`,
+      cluster.must(cluster.client, `relevo member replace ${id}`),
+    );
+  noteInstalled(cluster, node, release);
+  console.log(`${node.name} has the data, and is a voter again.`);
 }
 
 /**
@@ -227,6 +298,7 @@ async function changeHosts(
     const { installed, isChanging = false } = host;
     const wanted = describeInstallation(cluster, host, releaseFor(host));
     if (!isChanging && isDeepStrictEqual(installed, wanted)) continue;
+
     const restarts =
       installed?.release !== wanted.release || installed.settings !== wanted.settings;
     if (restarts && !isChanging) await waitUntilHealthy(cluster);
@@ -267,6 +339,7 @@ async function finish(cluster: Cluster): Promise<void> {
     const answer = await cluster.must(cluster.client, 'relevo set greeting hello');
     console.log(`relevo set greeting hello: ${answer.trim()}`);
   }
+
   plan.hasServed = true;
   delete plan.recovery;
   cluster.save();

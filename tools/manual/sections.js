@@ -1,7 +1,7 @@
 // Cuts TypeDoc's pages into the sections that the search finds.
 
 /** The pages for users come first. The other groups use the same words, but answer fewer questions. */
-const GROUP_BOOSTS = { Develop: 0.5, More: 0.5, 'Learn Raft': 0.7 };
+const GROUP_BOOSTS = { Develop: 0.4, More: 0.4, 'Learn Raft': 0.7 };
 /** A docstring is short, which lunr rewards. Most interfaces only list options. */
 const CLASS_BOOST = 0.6;
 const TYPE_BOOST = 0.3;

@@ -8,8 +8,7 @@ import { decode } from '#core/protobuf/index.js';
 import { AlarmAction, AlarmRequest } from '#proto/generated/messages.js';
 import type { Endpoint } from '#services/proxy/process/api/dispatch.js';
 import { apiError } from '#services/proxy/process/api/errors.js';
-import { answerCall } from '#services/proxy/process/api/gateway/calls.js';
-import type { Exchange } from '#services/proxy/process/api/gateway/exchange.js';
+import { answerCall, type Exchange } from '#services/proxy/process/api/gateway/calls.js';
 import { GatewayResponse } from '#services/proxy/process/api/gateway/responses.js';
 import type { UnaryHandler } from '#services/proxy/process/api/handler.js';
 

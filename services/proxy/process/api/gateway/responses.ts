@@ -4,7 +4,6 @@
  */
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { status } from '@grpc/grpc-js';
-import { ERRORS, type ErrorCode } from '#core/api/errors.js';
 import { CODE_TRAILER, OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
 import type { ApiFailure } from '../errors.js';
 import { countUnsent, type PortMemory } from '#runtime/rpc/limits/port-memory.js';
@@ -12,12 +11,6 @@ import { countUnsent, type PortMemory } from '#runtime/rpc/limits/port-memory.js
 export interface Failure extends ApiFailure {
   /** The HTTP status. The default is the HTTP status that etcd uses for the gRPC `status`. */
   readonly httpStatus?: number;
-}
-
-/** Creates an error of the gateway itself, with its own text and HTTP status. */
-export function createRefusal(code: ErrorCode, message: string, httpStatus: number): Failure {
-  const { status, outcome } = ERRORS[code];
-  return { status, outcome, code, message, httpStatus };
 }
 
 /** The HTTP status for each gRPC status, as in etcd's gateway. All other gRPC statuses get 500. */

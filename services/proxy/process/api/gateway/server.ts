@@ -8,9 +8,9 @@ import { WebSocketServer } from 'ws';
 import type { GrpcServer } from '#runtime/rpc/server/grpc-server.js';
 import { guardedHttp, HTTP_OPTIONS, send } from '#runtime/telemetry/index.js';
 import type { Endpoint } from '../dispatch.js';
-import { answerCall } from './calls.js';
+import { answerCall, createRefusal } from './calls.js';
 import { addCorsHeaders, checkOrigin } from './headers.js';
-import { createRefusal, GatewayResponse } from './responses.js';
+import { GatewayResponse } from './responses.js';
 import { answerWebSocket, restrictUpgrades } from './websocket.js';
 
 /**

@@ -11,10 +11,12 @@
  *
  * | trigger                             | usually            | while bound                                      |
  * | ----------------------------------- | ------------------ | ------------------------------------------------ |
- * | a lost connection, or ping timeout  | dial the next peer | dial the same peer: only the link may be broken  |
+ * | a lost connection, or ping timeout  | dial the next peer | redial it a few times: the link may be the fault |
  * | a pong says "isolated"              | dial the next peer | stay until the isolation has lasted the grace    |
  * | a reply says "no leader" or similar | dial the next peer | send no calls, and await the writes or the grace |
  * | pongs arrive, but no replies        | dial the next peer | the same, after the grace: the link does work    |
+ *
+ * The last row's grace applies to each peer with local sessions, even if no write is in flight.
  */
 import { reasonOf } from '#core/api/messages.js';
 import type { IdMap } from '#core/collections/id-map.js';

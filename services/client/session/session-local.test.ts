@@ -23,7 +23,7 @@ const WELCOME = {
 const STEP_MS = 50;
 const FIRST_PROXY = 0;
 const SECOND_PROXY = 1;
-/** The values of `REDIALS_MAX` in dialer.ts and `BOUND_PEER_GRACE_MS` in session.ts. */
+/** The values of `REDIALS_MAX` in dialer.ts and `BOUND_PEER_GRACE_MS` in failover.ts. */
 const REDIALS_MAX = 5;
 const GRACE_SECONDS = 5;
 

@@ -106,6 +106,11 @@ async function addUser(context: ActionContext, name: string, argument?: string):
   if (name.includes(':') && argument === undefined) {
     throw new UsageError('expected user add NAME PASSWORD, with a space and not a colon');
   }
+  // Without a password, only a certificate logs root in. `auth enable` would then lock everybody out.
+  if (name === 'root' && argument === undefined && context.invocation.settings.tls === null) {
+    throw new UsageError('without TLS, root needs a password to log in: user add root PASSWORD');
+  }
+
   const password = argument === undefined ? null : await readPassword(context.invocation, argument);
   await context.auth.addUser(name, password, context.options);
 }

@@ -282,7 +282,8 @@ describe('the login of the prompt', () => {
 
   test('needs no variable', async () => {
     const desk = new Desk(folder);
-    const lines = ['user add root', 'auth enable', 'get a', ''];
+    await (await desk.world.connect(['127.0.0.1:2379'], {})).auth.addUser('root', null);
+    const lines = ['auth enable', 'get a', ''];
     const screen = await desk.type(lines.join(ENTER), 'relevo: ');
     desk.prompt.close();
     await desk.ended;

@@ -2,6 +2,7 @@
  * `relevo rolling` does a rolling restart or upgrade. It runs the operator's shell command for one node at a time, and
  * waits for a healthy cluster in between, so that a majority always serves.
  */
+import { Option } from 'commander';
 import { spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
@@ -48,11 +49,10 @@ export const rolling: Command<[], RollingOptions> = {
         parseWholeNumber,
         DEFAULT_LAG_MAX,
       )
-      .option(
-        '--wait <time>',
-        'how long a node may need to become healthy again',
-        parseDurationMs,
-        DEFAULT_WAIT_MS,
+      .addOption(
+        new Option('--wait <time>', 'how long a node may need to become healthy again')
+          .argParser(parseDurationMs)
+          .default(DEFAULT_WAIT_MS, `${DEFAULT_WAIT_MS / 1_000}s`),
       );
   },
   async run(invocation, _args, options) {

@@ -260,11 +260,13 @@ const noFailover: Step<Account> = {
   shows: 'after Ctrl+C while the leader still lives, terminate-leader fails; replace waits for EC2',
   async run(account) {
     await account.setRules({ terminationMs: Infinity });
-    const terminal = account.type(`trap : INT; ${LOGIN} npm run -s aws -- terminate-leader`);
+    // After Ctrl+C, npm hides the exit status of the command.
+    const program = 'node dist/deploy/aws/command/main.js';
+    const terminal = account.type(`trap : INT; ${LOGIN} ${program} terminate-leader`);
     await terminal.shows(/EC2 needs time/);
     terminal.interrupt();
     const status = await terminal.ended();
-    assert.notEqual(status, 0);
+    assert.equal(status, 1);
     assert.match(terminal.text, /Interrupted\. There was no failover/);
     assert.doesNotMatch(terminal.text, /OK/);
     await account.fails('terminate-leader', /EC2 is still ending/, LOGIN);

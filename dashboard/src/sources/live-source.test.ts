@@ -37,6 +37,17 @@ test('a save for which a reverse proxy got no answer says so', async () => {
   await expect(store.put('a', '1', null)).rejects.toThrow('unknown whether this was done');
 });
 
+test.each([
+  ['unknown', 'unknown whether this was done'],
+  ['not-done', 'request timed out'],
+])('a save that times out with the outcome %s says: %s', async (outcome, text) => {
+  const store = await openStore();
+  const error = { code: 14, message: 'etcdserver: request timed out' };
+  const headers = { 'relevo-outcome': outcome };
+  setFetch(() => Promise.resolve(Response.json(error, { status: 503, headers })));
+  await expect(store.put('a', '1', null)).rejects.toThrow(text);
+});
+
 test('reads that wait leave connections for the status and a write', async () => {
   const store = await openStore();
   let sent = 0;

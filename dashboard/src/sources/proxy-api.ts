@@ -9,6 +9,8 @@ const LOGIN_KEY = 'relevo-login';
 const NO_ANSWER_TEXT = 'the proxy does not answer; try again when it is back';
 const OUTCOME_UNKNOWN_TEXT =
   'the proxy has not answered, so it is unknown whether this was done; check before you try again';
+const CLUSTER_SILENT_TEXT =
+  'the cluster has not answered, so it is unknown whether this was done; check before you try again';
 /** The error texts for a missing or expired login. No status code identifies these errors. */
 const LOGIN_ERROR_PATTERN =
   /user name is empty|invalid auth token|revision (of auth store|in header) is old|needs the login/;
@@ -139,6 +141,11 @@ export class ProxyApi {
       if (status >= 500) return explainFailure(request)(status);
       throw new Refusal(t('the reverse proxy has refused the request (HTTP {status})', { status }));
     }
+
+    // etcd's text for this outcome is only "request timed out", which reads as if nothing had happened.
+    if (request.changes && response.headers.get('relevo-outcome') === 'unknown')
+      throw new Error(t(CLUSTER_SILENT_TEXT));
+
     throw new Refusal(await response.text().catch(explainFailure(request)), response.status);
   }
 }

@@ -269,6 +269,11 @@ export const DATA_TEXTS = {
       'el proxy no ha respondido, así que no se sabe si se hizo; compruébelo antes de volver a intentarlo',
       'le proxy n’a pas répondu, on ne sait donc pas si cela a été fait ; vérifiez avant de réessayer',
     ],
+  'the cluster has not answered, so it is unknown whether this was done; check before you try again':
+    [
+      'el clúster no ha respondido, así que no se sabe si se hizo; compruébelo antes de volver a intentarlo',
+      'le cluster n’a pas répondu, on ne sait donc pas si cela a été fait ; vérifiez avant de réessayer',
+    ],
   'read-only: the setting CONTROL of the proxy is off': [
     'solo lectura: el ajuste CONTROL del proxy está desactivado',
     'lecture seule : le réglage CONTROL du proxy est désactivé',

@@ -3,8 +3,10 @@ import type { RefObject } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Refusal } from '../../sources/proxy-api.js';
 
-/** The pause after a request is at least its duration times this factor, so that polling adds little load. */
+/** The pause after a slow request is its duration times this factor, so that polling adds little load. */
 const BACKOFF_FACTOR = 4;
+/** A request may only have waited for a leader. Without a limit, the page would then show old data for a long time. */
+const BACKOFF_MS_MAX = 3_000;
 const REFRESH_MS = 1_000;
 export const NO_REFRESH = Infinity;
 /** Refused requests are retried less often, because each adds a line to the audit log. */
@@ -46,8 +48,7 @@ export function usePolled<Value>(
       if (isCancelled) return;
       lastValue.current = result.value;
       setPolled(result);
-      const backoffMs = BACKOFF_FACTOR * (performance.now() - startedAt);
-      if (result.error === null) pollAfter(Math.max(everyMs, backoffMs));
+      if (result.error === null) pollAfter(choosePauseMs(everyMs, performance.now() - startedAt));
       else pollAfter(result.error instanceof Refusal ? REFUSAL_RETRY_MS : REFRESH_MS);
     };
     void poll(false);
@@ -57,6 +58,11 @@ export function usePolled<Value>(
     };
   }, dependencies);
   return polled;
+}
+
+/** Returns the pause after a successful request that took `durationMs`. */
+export function choosePauseMs(everyMs: number, durationMs: number): number {
+  return Math.max(everyMs, Math.min(BACKOFF_FACTOR * durationMs, BACKOFF_MS_MAX));
 }
 
 /** Returns a ref for an element, and the width and height of its content in px. Both are 0 until it is drawn. */

@@ -77,10 +77,13 @@ function runExample(file: string, { environment }: Fixture) {
   const ended = spawnRelevo([], { program: file, directory: folder, environment });
   afterTest(() => ended.child.kill('SIGKILL'));
   let output = '';
+  let errors = '';
   ended.child.stdout?.on('data', (data: Buffer) => (output += data.toString()));
+  ended.child.stderr?.on('data', (data: Buffer) => (errors += data.toString()));
   return {
     output: () => output,
-    prints: (text: string) => until(`${file} prints ${text}`, () => output.includes(text)),
+    prints: (text: string) =>
+      until(`${file} prints ${text}`, () => output.includes(text) || errors.includes(text)),
     interrupt: () => {
       ended.child.kill('SIGINT');
       return ended;
@@ -135,6 +138,22 @@ describe('the examples', () => {
     await relevo.delete('config/colour');
     await program.prints('{}');
     expect(program.output()).toBe("{ colour: 'red' }\n{ colour: 'blue' }\n{}\n");
+  });
+
+  test('both examples say why they wait, and begin when the cluster answers', async () => {
+    const fixture = await sharedCluster();
+    const relevo = await fixture.connect();
+    await fixture.cluster.kill('proxy');
+    const config = runExample('live-config.mjs', fixture);
+    const worker = runExample('worker.mjs', fixture);
+    await config.prints('nothing listens');
+    await worker.prints('nothing listens');
+
+    await fixture.cluster.start('proxy');
+    await config.prints('{}');
+    await worker.prints('step 1');
+    expect(await worker.interrupt()).toMatchObject({ status: 0 });
+    await relevo.delete('job-step');
   });
 
   test('worker.mjs does each step once, on one worker at a time', async () => {

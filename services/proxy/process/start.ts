@@ -7,7 +7,7 @@ import type { Server as HttpServer } from 'node:http';
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { requestShape } from '#core/admission/message-cost.js';
-import { asAdmitted, type Admitted } from '#core/admission/admission.js';
+import { asAdmitted } from '#core/admission/admission.js';
 import {
   endpointText,
   explainListenError,
@@ -22,7 +22,6 @@ import {
   watchReadiness,
   loadIdentities,
   NO_CONNECTIONS,
-  chooseHttpIdentity,
   budgetDescriptors,
   type DescriptorBudget,
 } from '#runtime/lifecycle/index.js';
@@ -30,14 +29,12 @@ import { healthText, type ClusterView } from '#runtime/rpc/admin/admin.js';
 import { AdminService, ArchiveService } from '#proto/generated/relevo/v1/admin.js';
 import {
   clientPortOptions,
-  ClientStreams,
-  ConnectionLimit,
   GrpcServer,
   logRejections,
   PROXY_KEEPALIVE,
   FLOOD_LIMITS,
 } from '#runtime/rpc/envelope/index.js';
-import type { Reply, Request, Welcome } from '#core/envelope/frames.js';
+import type { Request, Welcome } from '#core/envelope/frames.js';
 import { PROGRAM } from '#core/identity/versions.js';
 import {
   addEtcdServerMetrics,
@@ -46,8 +43,7 @@ import {
   HTTP_CONNECTIONS,
   logEvent,
   Metrics,
-  startHttpPort,
-  type HttpPort,
+  type SetServing,
   type Log,
 } from '#runtime/telemetry/index.js';
 import { checkIdentities, proxyProfiles, warnDaily, type TlsIdentity } from '#runtime/tls/index.js';
@@ -61,13 +57,15 @@ import { serveGrpc } from './api/grpc/server.js';
 import { CutOffCalls } from './api/cut-off-calls.js';
 import { explainRefusal } from './api/grpc/transport-errors.js';
 import { Upstream } from './api/upstream.js';
-import type { Backend, BackendServices, BackendStatus, StreamFilter } from './backend.js';
+import type { Backend, BackendServices, BackendStatus } from './backend.js';
 import { UnreadResponses } from './api/unread-responses.js';
 import { createMachineHandlers, WatchStreams } from './api/machines.js';
 import { Nodes } from './nodes/nodes.js';
 import { OverEtcd } from './over-etcd/index.js';
 import { ArchiveReports } from './archive-reports.js';
 import { DashboardTransport } from './dashboard-transport.js';
+import { EnvelopeStreams } from './envelope-streams.js';
+import { openHttpPort, type ProxyHttpPort } from './http-port.js';
 import { addProxyMetrics } from './proxy-metrics.js';
 import { DashboardServer } from '#dashboard/server/server.js';
 import { describeRouterReport } from '../events/report-text.js';
@@ -77,7 +75,6 @@ import { Shutdown, SHUTDOWN_TICK_MS } from '../shutdown.js';
 import {
   API_CLIENT,
   ROUTER_DEFAULTS,
-  type RouterClient,
   type RouterEvent,
   type RouterPorts,
   type RouterReport,
@@ -92,7 +89,6 @@ const OTHER_SERVICES = ['relevo.v1.Envelopes', 'relevo.v1.Admin', 'relevo.v1.Arc
  * least this many bytes, and a share of the fair queue holds only 128 requests.
  */
 const ETCD_REQUEST_BYTES_MIN = 32 * 1024;
-const ANY_PORT = 0;
 const SERVER_SHUTDOWN_TIMEOUT_MS = 500;
 
 /** Wraps the router's output callbacks, so that a test can observe them or inject faults. */
@@ -114,135 +110,136 @@ export class RunningProxy {
   /** The TCP ports that the proxy listens on. If 0 is configured, the system picks a port. */
   port = 0;
   httpPort = 0;
+
+  // What all parts share.
   readonly #config: ProxyConfig;
   readonly #log: Log;
-  /** The proxy presents the certificate `server` to clients, and `client` to nodes. Both are null without TLS. */
-  readonly #tlsIdentities: Readonly<Record<'server' | 'client', TlsIdentity | null>>;
-  #stopWarning: (() => void) | undefined;
-  readonly #connectionLimits: DescriptorBudget;
-  readonly #clientMemory: ClientMemory;
-  readonly #server: GrpcServer;
-  readonly #router: Router;
-  readonly #eventLoop: EventLoop<RouterEvent>;
-  readonly #backend: Backend & BackendStatus;
-  readonly #services: BackendServices;
-  readonly #clients: ClientStreams;
-  readonly #streamClients = new Map<number, RouterClient>();
-  /** The back end's filter of each envelope stream, if the back end has filters. */
-  readonly #streamFilters = new Map<number, StreamFilter>();
-  readonly #upstream: Upstream;
-  readonly #dashboardTransport: DashboardTransport;
-  readonly #endpoints: readonly Endpoint[];
-  readonly #unread: UnreadResponses;
-  readonly #cutOff = new CutOffCalls(() => void this.#watchStreams.stop());
-  /** The JSON gateway. The gateway is created for the first HTTP/1.1 connection. */
-  #gateway: HttpServer | null = null;
-  readonly #monitoring: MonitoringDependencies;
-  readonly #watchStreams = new WatchStreams();
-  readonly #archive = new ArchiveReports();
-  readonly #setServing: (isServing: boolean) => void;
-  #httpServer: HttpPort | null = null;
-  readonly #dashboard: DashboardServer;
   /**
    * The term of the last known leader. Each log line has this term, so that the line can be matched with the logs of
    * the nodes.
    */
   #term: number | undefined;
+  /** The proxy presents the certificate `server` to clients, and `client` to nodes. Both are null without TLS. */
+  readonly #tlsIdentities: Readonly<Record<'server' | 'client', TlsIdentity | null>>;
+  readonly #connectionLimits: DescriptorBudget;
+  readonly #clientMemory: ClientMemory;
+  readonly #unread: UnreadResponses;
+  /** The server of the client port. */
+  readonly #server: GrpcServer;
+
+  // The router and its back end.
+  readonly #eventLoop = new EventLoop<RouterEvent>(crashProcess);
+  readonly #backend: Backend & BackendStatus;
+  readonly #router: Router;
   readonly #startFilter = new StartFilter(performance.now());
+
+  // The API.
+  readonly #upstream: Upstream;
+  readonly #services: BackendServices;
+  readonly #endpoints: readonly Endpoint[];
+  readonly #envelopeStreams: EnvelopeStreams;
+  readonly #watchStreams = new WatchStreams();
+  readonly #cutOff = new CutOffCalls(() => void this.#watchStreams.stop());
+  /** The JSON gateway. The gateway is created for the first HTTP/1.1 connection. */
+  #gateway: HttpServer | null = null;
+
+  // Monitoring and the dashboard.
+  readonly #monitoring: MonitoringDependencies;
+  readonly #archive = new ArchiveReports();
+  readonly #dashboardTransport: DashboardTransport;
+  readonly #dashboard: DashboardServer;
+  readonly #setServing: SetServing;
+
+  // `start` sets these fields. They stay undefined if it fails early.
+  #httpServer: ProxyHttpPort | undefined;
+  #stopWarning: (() => void) | undefined;
+  #stopWatchingReadiness: (() => void) | undefined;
+
+  // The shutdown.
   readonly #shutdown = new Shutdown({
     toRouter: (event) => this.#eventLoop.handle(event),
     countStreamCalls: () => this.#router.countStreamCalls(),
     hasOpenRequests: () => this.#router.hasOpenRequests(),
     hasWaitingRequests: () => this.#server.admission.queue.hasWaiting,
-    hasLocalSessions: () => this.#streamFilters.size > 0,
+    hasLocalSessions: () => this.#envelopeStreams.hasLocalSessions,
   });
   /** Resolves at the end of the shutdown. It is null until the first `stop`. */
   #stopped: Promise<void> | null = null;
-  #stopWatchingReadiness: () => void = () => undefined;
 
+  /**
+   * Builds the parts, but opens no port and no connection. The order matters: a `#create` method may read only the
+   * fields that are assigned before its call, and the compiler does not check that. A callback may read a later field
+   * if it runs only after the constructor.
+   */
   constructor(config: ProxyConfig, log: Log, decorate: PortsDecorator, rules?: RouterRules) {
+    // 1. What all parts share.
     this.#config = config;
-    this.#clientMemory = new ClientMemory(config.memory.clients);
-    this.#unread = new UnreadResponses(this.#clientMemory);
     this.#log = (level, event, fields) => log(level, event, { ...fields, currentTerm: this.#term });
     this.#tlsIdentities = loadIdentities(proxyProfiles(config, config.backend === null), this.#log);
-    this.#connectionLimits = budgetDescriptors({
-      peers: NO_CONNECTIONS,
-      http: HTTP_CONNECTIONS,
-      memoryBytes: config.memory.clients,
-    });
-    const { warning } = this.#connectionLimits;
-    if (warning !== null)
-      this.#log('warn', 'few-open-files', { message: `few open files: ${warning}` });
+    this.#connectionLimits = budgetConnections(config, this.#log);
+    this.#clientMemory = new ClientMemory(config.memory.clients);
+    this.#unread = new UnreadResponses(this.#clientMemory);
     this.#server = this.#createServer();
-    this.#eventLoop = new EventLoop<RouterEvent>(crashProcess);
-    const handle = this.#eventLoop.handle.bind(this.#eventLoop);
+
+    // 2. The back end, and then the router, whose settings depend on the back end.
+    const toRouter = this.#eventLoop.handle.bind(this.#eventLoop);
     this.#backend =
       config.backend === null
-        ? new Nodes(config, this.#tlsIdentities.client, handle, this.#log)
-        : new OverEtcd(config.backend, handle, this.#log, this.#clientMemory);
-    this.#clients = this.#createClientStreams();
-    this.#dashboardTransport = new DashboardTransport(
-      () => ({ ...this.#welcome(), ...PROGRAM }),
-      handle,
-      this.#shutdown,
-    );
+        ? new Nodes(config, this.#tlsIdentities.client, toRouter, this.#log)
+        : new OverEtcd(config.backend, toRouter, this.#log, this.#clientMemory);
     this.#router = this.#createRouter(decorate, rules);
     this.#eventLoop.run(this.#router);
-    handle({ type: 'client-opened', connection: API_CLIENT });
-    this.#upstream = new Upstream(
-      (requests) =>
-        handle({ type: 'client-requests', connection: API_CLIENT, requests: asAdmitted(requests) }),
-      this.#unread,
-    );
-    this.#services = this.#createServices();
 
-    const { cluster, checkRoot, admin } = this.#services;
-    const metrics = new Metrics({ proxy: config.name });
-    const hasLeader = (): boolean => this.#backend.hasLeader && !this.#cutOff.isCutOff;
-    // The health checks fail from the start of a shutdown, although the router still serves their reads.
-    const alarms: typeof cluster.alarms = (...read) =>
-      this.#shutdown.hasBegun ? Promise.reject(apiError('stopping')) : cluster.alarms(...read);
-    this.#monitoring = { metrics, cluster: { alarms }, hasLeader };
-    this.#endpoints = this.#createEndpoints(metrics);
+    // 3. The API, which is a client of the router. The event loop must run by now, or it would drop `client-opened`.
+    toRouter({ type: 'client-opened', connection: API_CLIENT });
+    const sendRequests = (requests: Request[]): void =>
+      toRouter({ type: 'client-requests', connection: API_CLIENT, requests: asAdmitted(requests) });
+    this.#upstream = new Upstream(sendRequests, this.#unread);
+    this.#services = this.#createServices();
+    this.#monitoring = this.#createMonitoring(this.#services);
+    this.#endpoints = this.#createEndpoints(this.#services, this.#monitoring.metrics);
+
+    // 4. The ways in for clients: envelope streams, the dashboard and gRPC.
+    this.#envelopeStreams = new EnvelopeStreams(this.#server, {
+      welcome: () => this.#welcome(),
+      toRouter,
+      filterStream: this.#services.filterStream,
+      log: this.#log,
+    });
+    const welcome = (): Welcome => ({ ...this.#welcome(), ...PROGRAM });
+    this.#dashboardTransport = new DashboardTransport(welcome, toRouter, this.#shutdown);
     this.#dashboard = this.#createDashboard();
-    const services = [...serveGrpc(this.#server, this.#endpoints), ...OTHER_SERVICES];
-    this.#server.addService(AdminService, admin);
-    this.#server.addService(ArchiveService, this.#archive.createService(checkRoot));
-    this.#setServing = addHealth(this.#server, services);
-    if (config.reflection) addReflection(this.#server, services);
+    this.#setServing = this.#addGrpcServices(this.#services, this.#endpoints);
   }
 
   /** Opens the ports, and begins to dial the nodes. */
   async start(): Promise<void> {
-    const { host, httpPort } = this.#config;
-    this.port = await this.#server.listen(host, this.#config.port).catch((error: unknown) => {
-      throw explainListenError(error, 'PROXY_PORT', host, this.#config.port);
+    const { name, host, port, httpPort } = this.#config;
+    this.port = await this.#server.listen(host, port).catch((error: unknown) => {
+      throw explainListenError(error, 'PROXY_PORT', host, port);
     });
-    const { metrics } = this.#monitoring;
-    addClientMemoryMetric(metrics, this.#clientMemory);
-    addEtcdServerMetrics(metrics, this.#backend, { proxy: this.#config.name });
-    addProxyMetrics(metrics, () => this.view(), this.#clusterView, this.#nodeName);
-    this.#archive.addMetrics(metrics);
-    addMemoryMetrics(metrics, this.#config.memory, () => ({ clients: this.#clientMemory.bytes }));
-    addProcessMetrics(metrics, this.#eventLoop.durations, this.#tlsIdentities);
-    this.#stopWarning = warnDaily(this.#config.name, this.#allIdentities, (message) =>
+
+    this.#addMetrics();
+    this.#stopWarning = warnDaily(name, this.#allIdentities, (message) =>
       this.#log('warn', 'certificate-expires', { message }),
     );
+
     try {
-      this.#httpServer = await this.#openHttpPort(httpPort);
+      this.#httpServer = await this.#openHttpPort();
     } catch (error) {
       await this.stop();
       throw explainListenError(error, 'PROXY_HTTP_PORT', host, httpPort);
     }
     this.httpPort = this.#httpServer.port;
+
     this.#backend.connect();
     this.#stopWatchingReadiness = watchReadiness(
       () => this.notReady(),
       (reason) => this.#setServing(reason === null),
     );
+
     this.#log('info', 'listening', {
-      message: `is listening at ${endpointText(host, this.port)} · dashboard at ${this.#dashboardAddress()} · pid ${process.pid}`,
+      message: `is listening at ${endpointText(host, this.port)} · dashboard at ${this.#httpServer.dashboardAddress} · pid ${process.pid}`,
       host,
       port: this.port,
       httpPort: this.httpPort,
@@ -276,8 +273,10 @@ export class RunningProxy {
     return this.#stopped;
   }
 
+  // Stopping.
+
   async #runShutdown(): Promise<void> {
-    this.#stopWatchingReadiness();
+    this.#stopWatchingReadiness?.();
     this.#setServing(false);
 
     this.#shutdown.begin(performance.now());
@@ -297,7 +296,7 @@ export class RunningProxy {
     this.#dashboard.close();
     this.#services.close?.();
     this.#upstream.close();
-    this.#clients.close();
+    this.#envelopeStreams.close();
     this.#gateway?.close();
     this.#gateway?.closeAllConnections();
     await closeServer(this.#server);
@@ -312,48 +311,7 @@ export class RunningProxy {
     this.#tlsIdentities.client?.close();
   }
 
-  /**
-   * Opens the HTTP port. Many programs use port 8080, and clients do not need the HTTP port. So a port that is in use
-   * stops the proxy only if the user has chosen that port. Otherwise the system picks another port.
-   */
-  async #openHttpPort(port: number): Promise<HttpPort> {
-    const { host, plaintext, isHttpPortGiven } = this.#config;
-    try {
-      return await startHttpPort({
-        host,
-        port,
-        metrics: this.#monitoring.metrics,
-        notReady: () => this.notReady(),
-        limit: new ConnectionLimit(this.#connectionLimits.http),
-        memory: this.#clientMemory,
-        secure: chooseHttpIdentity(this.#tlsIdentities.server, host, plaintext),
-        handleOtherPath: (request, response, keepOpen) =>
-          answerMonitoring(request, response, this.#monitoring) ||
-          this.#dashboard.answer(request, response, keepOpen),
-      });
-    } catch (error) {
-      if (isHttpPortGiven || port === ANY_PORT) throw error;
-      const other = await this.#openHttpPort(ANY_PORT);
-      const { message } = explainListenError(error, 'PROXY_HTTP_PORT', host, port);
-      this.#log('warn', 'other-http-port', {
-        message: `has health, metrics and the dashboard at port ${other.port}: ${message}`,
-      });
-      return other;
-    }
-  }
-
-  /** The token is a secret, so the log has only its name. */
-  #dashboardAddress(): string {
-    const { host, plaintext, dashboardToken } = this.#config;
-    const hasTls = chooseHttpIdentity(this.#tlsIdentities.server, host, plaintext) !== undefined;
-    // The dashboard refuses the name of this machine, unless DASHBOARD_HOSTS lists it.
-    const isWildcard = host === '0.0.0.0' || host === '::';
-    const url = `${hasTls ? 'https' : 'http'}://${endpointText(isWildcard ? '127.0.0.1' : host, this.httpPort)}/`;
-    if (!this.#dashboard.readsNeedToken) return url;
-    return dashboardToken === null
-      ? `${url} (locked: set DASHBOARD_TOKEN in .env, and restart the proxy)`
-      : `${url} (it asks for the value of DASHBOARD_TOKEN)`;
-  }
+  // Building the parts, in the order of the constructor and of `start`.
 
   #createServer(): GrpcServer {
     const { port, requestBytesMax } = this.#config;
@@ -371,8 +329,45 @@ export class RunningProxy {
     });
   }
 
-  #createEndpoints(metrics: Metrics): readonly Endpoint[] {
-    const { cluster, handlers } = this.#services;
+  #createRouter(decorate: PortsDecorator, rules?: RouterRules): Router {
+    const ports: RouterPorts = {
+      toNode: (node, requests) => this.#backend.send(node, requests),
+      toClient: (client, replies) => {
+        if (client.kind === 'api') this.#upstream.receive(replies);
+        else if (client.kind === 'stream') this.#envelopeStreams.reply(client.id, replies);
+        else if (client.kind === 'dashboard') this.#dashboardTransport.reply(client, replies);
+      },
+      report: (report) => this.#onReport(report),
+    };
+    const config = { ...ROUTER_DEFAULTS, ...this.#config, ...this.#backend.routerConfig };
+    return new Router(config, { ...decorate(ports), memory: this.#clientMemory }, rules);
+  }
+
+  #createServices(): BackendServices {
+    const scheme = this.#tlsIdentities.server === null ? 'http' : 'https';
+    const addresses = () => this.#config.endpoints ?? [proxyEndpoint(this.#config.host, this.port)];
+    return this.#backend.createServices({
+      router: this.#router,
+      upstream: this.#upstream,
+      scheme,
+      clientUrls: () => addresses().map((address) => `${scheme}://${address}`),
+      clusterView: this.#clusterView,
+      shutdown: this.#shutdown,
+      endpoints: () => this.#endpoints,
+      requestTimeoutMs: this.#config.requestTimeoutMs,
+    });
+  }
+
+  #createMonitoring({ cluster }: BackendServices): MonitoringDependencies {
+    const metrics = new Metrics({ proxy: this.#config.name });
+    const hasLeader = (): boolean => this.#backend.hasLeader && !this.#cutOff.isCutOff;
+    // The health checks fail from the start of a shutdown, although the router still serves their reads.
+    const alarms: typeof cluster.alarms = (...read) =>
+      this.#shutdown.hasBegun ? Promise.reject(apiError('stopping')) : cluster.alarms(...read);
+    return { metrics, cluster: { alarms }, hasLeader };
+  }
+
+  #createEndpoints({ cluster, handlers }: BackendServices, metrics: Metrics): readonly Endpoint[] {
     const { admission } = this.#server;
     const pool = this.#clientMemory;
     const machines = createMachineHandlers(
@@ -390,103 +385,6 @@ export class RunningProxy {
       shutdown: this.#shutdown,
       unread: this.#unread,
       metrics: new CallMetrics(metrics),
-    });
-  }
-
-  #createRouter(decorate: PortsDecorator, rules?: RouterRules): Router {
-    const ports: RouterPorts = {
-      toNode: (node, requests) => this.#backend.send(node, requests),
-      toClient: (client, replies) => {
-        if (client.kind === 'api') this.#upstream.receive(replies);
-        else if (client.kind === 'stream') this.#replyOnStream(client.id, replies);
-        else if (client.kind === 'dashboard') this.#dashboardTransport.reply(client, replies);
-      },
-      report: (report) => this.#onReport(report),
-    };
-    const config = { ...ROUTER_DEFAULTS, ...this.#config, ...this.#backend.routerConfig };
-    return new Router(config, { ...decorate(ports), memory: this.#clientMemory }, rules);
-  }
-
-  #onReport(report: RouterReport): void {
-    this.#cutOff.follow(report);
-    if ('term' in report) this.#term = report.term;
-    const treatment = this.#startFilter.classify(report, performance.now());
-    if (treatment === 'hide') return;
-    const event = describeRouterReport(report);
-    const log: Log =
-      treatment === 'show' ? this.#log : (_level, ...line) => this.#log('info', ...line);
-    logEvent(log, event, { get: this.#nodeName });
-    this.#dashboard.addProxyEvent(event);
-  }
-
-  /** Serves the envelope streams of Relevo's own clients. */
-  #createClientStreams(): ClientStreams {
-    return new ClientStreams(this.#server, {
-      welcome: () => ({
-        ...this.#welcome(),
-        ...(this.#config.backend !== null && { hasLocalSessions: true }),
-      }),
-      refused: logRejections(this.#log, 'client-refused'),
-      opened: (id, address) => this.#openStream(id, address),
-      requests: (id, requests) => this.#receiveRequests(id, requests),
-      closed: (id) => this.#closeStream(id),
-      // No proxy stands in front of another proxy, so a caller that claims to be a proxy counts as a client.
-      proxies: 'client',
-    });
-  }
-
-  #openStream(id: number, address: string): void {
-    const connection: RouterClient = { kind: 'stream', id };
-    this.#streamClients.set(id, connection);
-    this.#eventLoop.handle({ type: 'client-opened', connection, address });
-    const filter = this.#services.filterStream?.({
-      address,
-      connection: `stream ${id}`,
-      toRouter: (request) => {
-        const requests = asAdmitted([request]);
-        this.#eventLoop.handle({ type: 'client-requests', connection, requests });
-      },
-      toClient: (reply) => this.#clients.reply(id, [reply]),
-      unreadBytes: () => this.#clients.unread(id),
-    });
-    if (filter !== undefined) this.#streamFilters.set(id, filter);
-  }
-
-  #closeStream(id: number): void {
-    const connection = this.#streamClients.get(id);
-    if (connection === undefined) return;
-    this.#streamFilters.get(id)?.close();
-    this.#streamFilters.delete(id);
-    this.#streamClients.delete(id);
-    this.#eventLoop.handle({ type: 'client-closed', connection });
-  }
-
-  #receiveRequests(id: number, requests: Admitted<readonly Request[]>): void {
-    const connection = this.#streamClients.get(id);
-    if (connection === undefined) return;
-    const filter = this.#streamFilters.get(id);
-    if (filter !== undefined) filter.fromClient(requests);
-    else this.#eventLoop.handle({ type: 'client-requests', connection, requests });
-  }
-
-  #replyOnStream(id: number, replies: readonly Reply[]): void {
-    const filter = this.#streamFilters.get(id);
-    if (filter !== undefined) filter.fromRouter(replies);
-    else this.#clients.reply(id, replies);
-  }
-
-  #createServices(): BackendServices {
-    const scheme = this.#tlsIdentities.server === null ? 'http' : 'https';
-    const addresses = () => this.#config.endpoints ?? [proxyEndpoint(this.#config.host, this.port)];
-    return this.#backend.createServices({
-      router: this.#router,
-      upstream: this.#upstream,
-      scheme,
-      clientUrls: () => addresses().map((address) => `${scheme}://${address}`),
-      clusterView: this.#clusterView,
-      shutdown: this.#shutdown,
-      endpoints: () => this.#endpoints,
-      requestTimeoutMs: this.#config.requestTimeoutMs,
     });
   }
 
@@ -509,6 +407,59 @@ export class RunningProxy {
         bodyBytesMax: this.#server.messageBytesMax,
       },
     });
+  }
+
+  /** Returns the function that sets the answer of gRPC's health service. */
+  #addGrpcServices(
+    { admin, checkRoot }: BackendServices,
+    endpoints: readonly Endpoint[],
+  ): SetServing {
+    const server = this.#server;
+    const serviceNames = [...serveGrpc(server, endpoints), ...OTHER_SERVICES];
+    server.addService(AdminService, admin);
+    server.addService(ArchiveService, this.#archive.createService(checkRoot));
+    const setServing = addHealth(server, serviceNames);
+    if (this.#config.reflection) addReflection(server, serviceNames);
+    return setServing;
+  }
+
+  #addMetrics(): void {
+    const { metrics } = this.#monitoring;
+    addClientMemoryMetric(metrics, this.#clientMemory);
+    addEtcdServerMetrics(metrics, this.#backend, { proxy: this.#config.name });
+    addProxyMetrics(metrics, () => this.view(), this.#clusterView, this.#nodeName);
+    this.#archive.addMetrics(metrics);
+    addMemoryMetrics(metrics, this.#config.memory, () => ({ clients: this.#clientMemory.bytes }));
+    addProcessMetrics(metrics, this.#eventLoop.durations, this.#tlsIdentities);
+  }
+
+  #openHttpPort(): Promise<ProxyHttpPort> {
+    return openHttpPort({
+      config: this.#config,
+      log: this.#log,
+      identity: this.#tlsIdentities.server,
+      connectionLimits: this.#connectionLimits.http,
+      memory: this.#clientMemory,
+      monitoring: this.#monitoring,
+      dashboard: this.#dashboard,
+      notReady: () => this.notReady(),
+    });
+  }
+
+  // What the parts call while the proxy runs.
+
+  #onReport(report: RouterReport): void {
+    this.#cutOff.follow(report);
+    if ('term' in report) this.#term = report.term;
+
+    const treatment = this.#startFilter.classify(report, performance.now());
+    if (treatment === 'hide') return;
+
+    const event = describeRouterReport(report);
+    const log: Log =
+      treatment === 'show' ? this.#log : (_level, ...line) => this.#log('info', ...line);
+    logEvent(log, event, { get: this.#nodeName });
+    this.#dashboard.addProxyEvent(event);
   }
 
   #serveHttp1(socket: Socket): void {
@@ -551,6 +502,18 @@ export class RunningProxy {
   });
 
   readonly #nodeName = (node: number): string => this.#backend.displayName(node);
+}
+
+/** Limits the connections of each port, and warns if the process may open too few files. */
+function budgetConnections(config: ProxyConfig, log: Log): DescriptorBudget {
+  const budget = budgetDescriptors({
+    peers: NO_CONNECTIONS,
+    http: HTTP_CONNECTIONS,
+    memoryBytes: config.memory.clients,
+  });
+  if (budget.warning !== null)
+    log('warn', 'few-open-files', { message: `few open files: ${budget.warning}` });
+  return budget;
 }
 
 /** Ends the process after a bug in the router. Throws in a microtask, where no request handler can catch the error. */

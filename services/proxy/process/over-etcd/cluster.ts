@@ -13,6 +13,7 @@ import { apiError } from '../api/errors.js';
 import type { ApiCall, Cluster } from '../api/handler.js';
 import { REQUEST_ID } from '../api/open-call.js';
 import { createEnvelope, type Upstream } from '../api/upstream.js';
+import { invokeAny, readAlarms } from './direct-calls.js';
 import { ONLY_ETCD } from './failures.js';
 import type { EtcdMembers } from './members.js';
 import { hideReservedKeys } from './reserved-keys.js';
@@ -54,7 +55,7 @@ export class EtcdCluster implements Cluster {
     if (call.requestId !== null) throw apiError('unimplemented', NO_REQUEST_IDS);
     const request = hideReservedKeys(method.name, clientRequest);
     if (!this.#members.hasLeader && needsNoLeader(method, request)) {
-      return this.#members.invokeAny(method.name, request, call);
+      return invokeAny(this.#members, method.name, request, call);
     }
     // Older releases of etcd skip some permission checks within transactions (proxy/over-etcd/releases.ts).
     const hasWeakChecks =
@@ -94,7 +95,7 @@ export class EtcdCluster implements Cluster {
   readonly watch: Cluster['watch'] = (request, ...args) =>
     this.#upstream.watch(this.revision, hideReservedKeys('Watch', request), ...args);
 
-  readonly alarms: Cluster['alarms'] = (...args) => this.#members.alarms(...args);
+  readonly alarms: Cluster['alarms'] = (...args) => readAlarms(this.#members, ...args);
 
   /**
    * Records the revision of a response, because a watch that begins afterwards must not get the events up to that

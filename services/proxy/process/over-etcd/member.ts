@@ -129,7 +129,7 @@ export interface MemberContext {
   toNodeId(memberId: Int64): number;
   recordHeader(header: ResponseHeader): void;
   recordStatus(node: number, status: StatusResponse): void;
-  /** Gives an event to the router. */
+  /** Gives an event to the router. After `node-connected`, this also reads etcd's list of members. */
   emit(event: RouterEvent): void;
 }
 

@@ -1,6 +1,7 @@
 /**
  * Serves one envelope stream of Relevo's library in front of etcd. Each request becomes a call of etcd's API. Only
- * pings and watches go to the router directly, because the router does their flow control and counts their memory.
+ * pings and watches (watch-relay.ts) go to the router directly, because the router does their flow control and counts
+ * their memory.
  */
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,27 +14,18 @@ import {
   countedRequestBytes,
   effectiveTimeoutMs,
   emptyReply,
-  emptyRequest,
   failure,
-  needsLogin,
   Outcome,
   RequestKind,
-  type Caller,
   type Reply,
   type Request,
 } from '#core/envelope/frames.js';
-import {
-  BATCH_BYTES_MAX,
-  SERVER_MESSAGE_BYTES_MAX,
-} from '#runtime/rpc/transport/channel-options.js';
 import { SMALL_BYTES_MAX } from '#services/proxy/api/index.js';
 import { apiError } from '../../api/errors.js';
-import { OpenCall } from '../../api/open-call.js';
 import * as errorReplies from '#services/proxy/requests/error-replies.js';
 import type { ProxyContext, StreamFilter, StreamPorts } from '../../backend.js';
 import { findCode, toFailureReply } from '#services/proxy/over-etcd/library/error-codes.js';
 import type { SessionTable } from '#services/proxy/over-etcd/library/session-table.js';
-import { toWatchResult, withoutEpoch } from '#services/proxy/over-etcd/library/watches.js';
 import {
   PAGE_BYTES,
   PART_BYTES,
@@ -41,12 +33,13 @@ import {
   type Page,
 } from '#services/proxy/over-etcd/range-pages.js';
 import { relayRange } from '../long-ranges.js';
-import { hasOrderedProgress } from '#services/proxy/over-etcd/releases.js';
 import type { EtcdMembers } from '../members.js';
-import { hideReservedKeys } from '../reserved-keys.js';
 import { AnyResponse } from '../transactions.js';
 import { toFailure } from './api-client.js';
+import { LibraryCall } from './library-call.js';
 import { digestOf, isStaleRead, type LibraryMethods } from './methods.js';
+import { REPLY_BYTES_MAX, TOO_LARGE } from './reply-size.js';
+import { WatchRelay } from './watch-relay.js';
 
 /**
  * The estimated memory of a call without its request. A write is kept both in its original form and within its
@@ -60,25 +53,6 @@ const SESSION_ID_END = 2 ** 48;
 const FIRST_PAGE_PAIRS = 100;
 const UNREAD_POLL_MS = 10;
 const TIMED_OUT = failure(0, Outcome.notDone, 'timeout', 'the request timed out; try again');
-/** A larger reply would break the client's connection, again at each retry. */
-const REPLY_BYTES_MAX = SERVER_MESSAGE_BYTES_MAX - BATCH_BYTES_MAX;
-const TOO_LARGE = failure(
-  0,
-  Outcome.refused,
-  'response-too-large',
-  `the response of etcd has more than ${REPLY_BYTES_MAX} bytes; ask for fewer keys, or without previous values`,
-);
-const NO_PROGRESS = failure(
-  0,
-  Outcome.refused,
-  'unimplemented',
-  'this etcd cannot tell when the history of a missing key is complete; upgrade it to 3.4.31, 3.5.13 or later, or use a watch',
-);
-/** A cheap read, whose error shows whether a token is still valid. */
-const LOGIN_CHECK = {
-  method: METHODS.Range.number,
-  payload: new Uint8Array(encode(METHODS.Range.request, { key: '\0', countOnly: true })),
-};
 
 /** What all streams of a proxy share. */
 export interface StreamDependencies extends Pick<ProxyContext, 'shutdown' | 'requestTimeoutMs'> {
@@ -87,30 +61,17 @@ export interface StreamDependencies extends Pick<ProxyContext, 'shutdown' | 'req
   readonly sessions: SessionTable;
 }
 
-interface OpenWatch {
-  readonly caller: Caller | undefined;
-  /** Why this stream has cancelled the watch. The client gets this reply instead of the router's result. */
-  result?: Reply;
-}
-
-class LibraryCall extends OpenCall {
-  /** True for a write. A write continues after its connection has closed, so that a retry gets the answer. */
-  isWrite = false;
-  /** How many more messages of a long range the client accepts. */
-  credit = Infinity;
-  onCredit: (() => void) | undefined;
-}
-
 export class LibraryStream implements StreamFilter {
   readonly #ports: StreamPorts;
   readonly #shared: StreamDependencies;
-  /** The open calls and watches, by the id of their request. */
+  /** The calls that have no result yet, by the id of their request. */
   readonly #calls = new Map<number, LibraryCall>();
-  readonly #watches = new Map<number, OpenWatch>();
+  readonly #watches: WatchRelay;
 
   constructor(ports: StreamPorts, shared: StreamDependencies) {
     this.#ports = ports;
     this.#shared = shared;
+    this.#watches = new WatchRelay(ports, shared.members, this.#start.bind(this));
   }
 
   fromClient(requests: readonly Request[]): void {
@@ -118,93 +79,34 @@ export class LibraryStream implements StreamFilter {
       const { kind } = request;
       if (kind === RequestKind.grant || kind === RequestKind.cancel) this.#control(request);
       else if (kind === RequestKind.ping) this.#ports.toRouter(request);
-      else if (kind === RequestKind.watch) this.#watch(request);
+      else if (kind === RequestKind.watch) this.#watches.open(request);
       else this.#start(request);
     }
   }
 
+  /** The router answers only watches and pings. The relay passes the answer to a ping on unchanged. */
   fromRouter(replies: readonly Reply[]): void {
-    for (const reply of replies) {
-      const watch = this.#watches.get(reply.id);
-      if (watch === undefined) this.#ports.toClient(reply);
-      else if (reply.more) this.#forwardEvents(watch, reply);
-      else this.#endWatch(watch, reply);
-    }
+    for (const reply of replies) this.#watches.fromRouter(reply);
   }
 
   close(): void {
-    for (const call of this.#calls.values()) if (!call.isWrite) call.end();
-  }
-
-  #forwardEvents(watch: OpenWatch, reply: Reply): void {
-    const { id, payload } = reply;
-    if (payload.length > REPLY_BYTES_MAX) {
-      watch.result = TOO_LARGE;
-      // This is deferred, because the router is still handling its event.
-      queueMicrotask(() => this.#ports.toRouter(emptyRequest(id, RequestKind.cancel)));
-    }
-    if (watch.result === undefined) this.#ports.toClient(reply);
-  }
-
-  #endWatch(watch: OpenWatch, reply: Reply): void {
-    const { id } = reply;
-    this.#watches.delete(id);
-    const result = watch.result ?? toWatchResult(reply);
-    if (result.code === 'permission-denied') {
-      // Older releases of etcd also answer "permission denied" for an expired token, which the library would renew.
-      const check = { ...emptyRequest(id, RequestKind.read), ...LOGIN_CHECK, caller: watch.caller };
-      this.#start(check, (read) =>
-        needsLogin(read) || read.outcome === Outcome.notDone ? read : result,
-      );
-    } else this.#reply(id, result);
-  }
-
-  #reply(id: number, reply: Reply): void {
-    this.#ports.toClient({ ...reply, id });
+    for (const call of this.#calls.values()) call.cancelUnlessWrite();
   }
 
   /** Handles a grant or a cancellation. */
   #control(request: Request): void {
     const { id, kind, credit } = request;
-    const call = this.#calls.get(id);
-    const watch = this.#watches.get(id);
-    if (watch !== undefined) {
-      const asksForProgress = kind === RequestKind.grant && credit === 0;
-      if (asksForProgress && !this.#reportsProgress()) watch.result = NO_PROGRESS;
-      this.#ports.toRouter(watch.result ? emptyRequest(id, RequestKind.cancel) : request);
-    } else if (call !== undefined && kind === RequestKind.grant) {
-      call.credit += credit;
-      call.onCredit?.();
-    } else if (call?.isWrite === false) call.end();
+    if (this.#watches.has(id)) this.#watches.control(request);
+    else if (kind === RequestKind.grant) this.#calls.get(id)?.grant(credit);
+    else this.#calls.get(id)?.cancelUnlessWrite();
   }
 
-  #reportsProgress(): boolean {
-    return this.#shared.members.connectedMembers.every(({ status }) =>
-      hasOrderedProgress(status?.version ?? ''),
-    );
-  }
-
-  #watch({ id, payload, position, credit, caller }: Request): void {
-    try {
-      const request = {
-        ...emptyRequest(id, RequestKind.watch),
-        method: METHODS.Watch.number,
-        payload: hideReservedKeys('Watch', payload),
-        position: position && withoutEpoch(position),
-        credit,
-        caller,
-      };
-      this.#watches.set(id, { caller });
-      this.#ports.toRouter(request);
-    } catch (error) {
-      this.#reply(id, toFailureReply(toFailure(error), false));
-    }
-  }
-
+  /** Reserves the memory for a call, and runs the call. The client gets the reply that `mapResult` returns. */
   #start(request: Request, mapResult = (reply: Reply) => reply): void {
-    const { id, kind, credit, payload } = request;
+    const { id, payload } = request;
     const { members, requestTimeoutMs } = this.#shared;
     const { address, connection } = this.#ports;
+
     const memory = members.memory.open({ address }, 'waiting');
     const bytes =
       REQUEST_COPIES * countedRequestBytes(request) + requestMemory(pathOf(request), payload);
@@ -212,16 +114,16 @@ export class LibraryStream implements StreamFilter {
       this.#reply(id, errorReplies.noMemory(id, members.memory.shortageText));
       return;
     }
+
     const timeoutMs = effectiveTimeoutMs(request, requestTimeoutMs);
     const caller = { ...request.caller, address, connection };
-    const call = new LibraryCall(caller, Date.now() + timeoutMs, []);
-    call.isWrite = kind === RequestKind.write;
-    if (credit > 0) call.credit = credit;
+    const call = new LibraryCall(request, caller, Date.now() + timeoutMs);
     void this.#run(copyRequest(request), call, timeoutMs, mapResult).finally(() =>
       memory.release(),
     );
   }
 
+  /** Answers the request, and ends the call. The timeout also limits the wait for a slow client. */
   async #run(
     request: Request,
     call: LibraryCall,
@@ -229,39 +131,48 @@ export class LibraryStream implements StreamFilter {
     mapResult: (reply: Reply) => Reply,
   ): Promise<void> {
     const { id } = request;
-    const timeout = { hasPassed: false };
-    const timer = setTimeout(() => {
-      timeout.hasPassed = true;
-      call.end();
-    }, timeoutMs).unref();
+    const timer = setTimeout(() => call.timeOut(), timeoutMs).unref();
+
     this.#calls.set(id, call);
     const reply = await this.#answer(request, call);
     this.#calls.delete(id);
-    this.#reply(id, mapResult(timeout.hasPassed && reply.code === 'cancelled' ? TIMED_OUT : reply));
+
+    const isCancelledByTimeout = call.hasTimedOut && reply.code === 'cancelled';
+    this.#reply(id, mapResult(isCancelledByTimeout ? TIMED_OUT : reply));
+
     // The API counts a large response until its call ends. That makes further large reads wait for a slow client.
-    const hadSeveralParts = reply.number > 0;
-    if (hadSeveralParts || reply.payload.length > SMALL_BYTES_MAX) {
+    if (endsLargeResponse(reply)) {
+      // Sleep first: the reply still waits in the stream's next batch, which `unreadBytes` does not count.
       await sleep(UNREAD_POLL_MS);
       await this.#waitForClientToRead(call, PART_BYTES);
     }
+
     clearTimeout(timer);
     call.end();
+  }
+
+  #reply(id: number, reply: Reply): void {
+    this.#ports.toClient({ ...reply, id });
   }
 
   async #waitForClientToRead(call: LibraryCall, unreadBytesMax: number): Promise<void> {
     while (!call.aborted && this.#ports.unreadBytes() > unreadBytesMax) await sleep(UNREAD_POLL_MS);
   }
 
+  /** Answers the requests for sessions itself, and deduplicates the writes of a session. Executes all the others. */
   #answer(request: Request, call: LibraryCall): Reply | Promise<Reply> {
     const { kind, session, sequence, lowestAwaited, method, payload } = request;
     const { sessions, methods } = this.#shared;
     const identify = (): string => methods.identify(call.caller);
     const now = performance.now();
+
     if (kind === RequestKind.openSession)
       return sessions.open(randomInt(1, SESSION_ID_END), identify(), call.caller, now);
     if (kind === RequestKind.keepAlive) return sessions.keepAlive(session, identify(), now);
     if (kind === RequestKind.closeSession) return sessions.close(session, identify());
+
     if (!call.isWrite || session === 0) return this.#execute(request, call);
+
     const digest = `${method} ${digestOf(payload)}`;
     const write = { session, sequence, lowestAwaited, owner: identify(), digest };
     return new Promise((resolve) => {
@@ -295,6 +206,7 @@ export class LibraryStream implements StreamFilter {
     const { header } = decodeViews(AnyResponse, payload);
     if (kind !== RequestKind.write && header !== undefined && header.revision < minRevision)
       throw apiError('timeout', `etcd has not reached revision ${minRevision}; try again`);
+
     const reply = emptyReply(id, Outcome.ok);
     reply.servedBy = this.#shared.members.toNodeId(header?.memberId ?? 0);
     reply.linearizable = !isStaleRead(request);
@@ -308,16 +220,26 @@ export class LibraryStream implements StreamFilter {
     return Buffer.concat([encode(AnyResponse, { header }), response]);
   }
 
-  /** As at Relevo's nodes, a range of the newest keys begins again if its revision is compacted. */
+  /**
+   * As at Relevo's nodes, a range of the newest keys begins again if its revision is compacted:
+   * 1. The first page fixes revision 100, and the client gets the parts 0 and 1.
+   * 2. etcd compacts up to revision 120, so the next page fails.
+   * 3. The next attempt reads at the newest revision. Its first reply has the number 0 again, which makes the client
+   *    discard the earlier parts (`Reply.number` in envelope.proto).
+   *
+   * The loop needs no pause, because each attempt waits for etcd. It ends with the call's timeout at the latest.
+   */
   async #sendRange(request: Request, call: LibraryCall): Promise<Reply> {
     const range = decode(METHODS.Range.request, request.payload);
     range.serializable ||= isStaleRead(request);
-    call.addEventListener('abort', () => call.onCredit?.());
+
     for (;;) {
       try {
         return await this.#sendParts(request, new RangePages(range, FIRST_PAGE_PAIRS), call);
       } catch (error) {
-        if (range.revision > 0 || findCode(toFailure(error)) !== 'revision-compacted') throw error;
+        const wantsNewest = range.revision <= 0;
+        const mayBeginAgain = wantsNewest && findCode(toFailure(error)) === 'revision-compacted';
+        if (!mayBeginAgain) throw error;
       }
     }
   }
@@ -335,14 +257,13 @@ export class LibraryStream implements StreamFilter {
       number: number++,
       more: !isLast,
     });
+
     const last = await relayRange(pages, call, members.history, {
       read: (payload, pageCall) => methods.answer({ ...request, payload }, pageCall),
       write: async (part) => {
-        while (call.credit <= 0 && !call.aborted) {
-          await new Promise<void>((resolve) => (call.onCredit = resolve));
-        }
+        while (!call.aborted && !call.takeCredit()) await call.waitForGrant();
         if (call.aborted) return;
-        call.credit -= 1;
+
         this.#ports.toClient(toReply(part));
         // A client may grant any credit, and then read nothing.
         await this.#waitForClientToRead(call, PAGE_BYTES);
@@ -350,4 +271,9 @@ export class LibraryStream implements StreamFilter {
     });
     return toReply(last);
   }
+}
+
+/** Whether this result is large itself, or follows other parts. `number` counts the parts before it. */
+function endsLargeResponse({ number, payload }: Reply): boolean {
+  return number > 0 || payload.length > SMALL_BYTES_MAX;
 }

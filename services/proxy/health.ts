@@ -8,32 +8,19 @@
  * - The node has rejected a request that its last state said it would take. The node is then *suspected*.
  * - The node reports its state, but leaves requests unanswered. Its reads or writes are then *stalled*.
  *
- * The proxy also tracks its own health. It is *cut off* if it reaches no node, or sees no leader for longer than an
- * election takes. Its clients should then try another proxy.
+ * The health of the nodes also shows whether the proxy itself is *cut off*. cut-off.ts decides that.
  *
  * All times are milliseconds on the router's clock.
  */
-import { Stopwatch } from '#core/failure-detector/stopwatch.js';
 import { NodeRole, type NodeState, type Welcome } from '#core/envelope/frames.js';
 import { check, checkEqual } from '#core/invariants/checks.js';
+import { CutOffDetector } from './cut-off.js';
 import { AdaptiveTimeout, FixedTimeout, PolledTimeout, type NodeTimeout } from './node-timeout.js';
 import { InFlightRequests } from './requests/in-flight.js';
 import type { LostConnection } from './requests/pending-request.js';
-import type { CutOffReason, Report, RouterConfig, RouterNodeView } from './types.js';
+import type { Report, RouterConfig, RouterNodeView } from './types.js';
 
-/**
- * The proxy is cut off after this time without a live node. Clients renew a lease of 10 s while it has more than 6 s
- * left, so the clients have time to move to another proxy.
- */
-const NO_NODE_TIMEOUT_MS = 1_500;
-/**
- * The proxy is also cut off after this many election timeouts without a leader, as in etcd (`maxNoLeaderCnt` in
- * v3rpc/interceptor.go), but never before `NO_LEADER_MS_MIN`.
- */
-const NO_LEADER_ELECTION_TIMEOUTS = 3;
-const NO_LEADER_MS_MIN = 3_000;
-
-/** A node with one of these problems can't take over the leadership. */
+/** A node with one of these problems can't take over the leadership. See ../node/health/problems.ts. */
 const UNFIT_TO_LEAD: ReadonlySet<string> = new Set([
   'disk-full',
   'failed',
@@ -93,7 +80,10 @@ export class TrackedNode implements RouterNodeView {
     return this.isAlive && this.state !== null;
   }
 
-  /** The first of the five signs of trouble that the node shows, or `healthy`. */
+  /**
+   * The first of the five signs of trouble that the node shows, or `healthy`. The type is `string`, because the code of
+   * a problem comes from the node, which may run another release.
+   */
   get health(): string {
     if (!this.connected) return 'disconnected';
     if (!this.isAlive || this.state === null) return 'silent';
@@ -183,19 +173,14 @@ export class Health {
   readonly #config: RouterConfig;
   readonly #report: Report;
   readonly #reportedHealth = new WeakMap<TrackedNode, string>();
+  readonly #cutOff: CutOffDetector;
   #nodes: readonly TrackedNode[] = [];
   #checkAt = -Infinity;
-  #cutOffReason: CutOffReason | null = null;
-  /**
-   * The time without a reachable node, and the time without a leader. Each timer is null while there is no such outage.
-   * Pauses of this process do not count.
-   */
-  #noNodeTimer: Stopwatch | null = null;
-  #noLeaderTimer: Stopwatch | null = null;
 
   constructor(config: RouterConfig, report: Report) {
     this.#config = config;
     this.#report = report;
+    this.#cutOff = new CutOffDetector(report);
     this.setNodes([...config.nodes].sort((a, b) => a - b));
   }
 
@@ -210,7 +195,7 @@ export class Health {
   }
 
   get isCutOff(): boolean {
-    return this.#cutOffReason !== null;
+    return this.#cutOff.isCutOff;
   }
 
   findNode(id: number | undefined): TrackedNode | undefined {
@@ -252,9 +237,11 @@ export class Health {
     const { health } = node;
     // In both cases the node's next state is on its way, and will tell more.
     if (health === 'suspected' || (node.isAlive && node.state === null)) return;
+
     const previous = this.#reportedHealth.get(node) ?? 'disconnected';
     if (health === previous) return;
     this.#reportedHealth.set(node, health);
+
     const hasStopped = previous === 'stopping' && health === 'disconnected';
     this.#report({
       type: 'health',
@@ -270,17 +257,7 @@ export class Health {
     // A follower that serves reads knows a leader, and will soon forward writes. A learner never forwards them.
     const seesLeader =
       writer !== null || readers.some(({ state }) => state?.role === NodeRole.follower);
-    this.#noNodeTimer = reachable.length > 0 ? null : startOrAdvance(this.#noNodeTimer, now);
-    this.#noLeaderTimer = seesLeader ? null : startOrAdvance(this.#noLeaderTimer, now);
-    let reason = this.#cutOffReason;
-    if (this.#noNodeTimer === null) {
-      reason = this.#noLeaderTimer?.hasReached(noLeaderTimeoutMs(reachable)) ? 'no-leader' : null;
-    } else if (this.#noNodeTimer.hasReached(NO_NODE_TIMEOUT_MS)) {
-      reason = 'no-node';
-    }
-    if (reason === this.#cutOffReason) return;
-    this.#cutOffReason = reason;
-    this.#report({ type: 'cut-off', reason });
+    this.#cutOff.update(reachable, seesLeader, now);
   }
 
   /** Whether another node is reachable and could take over the leadership. */
@@ -308,7 +285,7 @@ export class Health {
 
   /** Returns when the router must check the health again, if no message arrives. */
   deadline(): number {
-    let earliest = Math.min(this.#checkAt, this.#cutOffDeadline());
+    let earliest = Math.min(this.#checkAt, this.#cutOff.deadline());
     for (const node of this.#nodes) {
       if (!node.isAlive) continue;
       const readsStallAt = node.requests.readsWaitingSince + this.readTimeoutMs(node);
@@ -320,7 +297,7 @@ export class Health {
   checkInvariants(): void {
     for (const node of this.#nodes) {
       node.checkInvariants();
-      if (node.isReachable) check('a reachable node ends the outage', this.#noNodeTimer === null);
+      if (node.isReachable) check('a reachable node ends the outage', this.#cutOff.reachesNode);
       // A reply may shorten an adaptive timeout, which takes effect with the node's next state.
       if (node.isAlive && this.#config.nodeSilenceMs !== 'auto')
         check(
@@ -329,21 +306,4 @@ export class Health {
         );
     }
   }
-
-  #cutOffDeadline(): number {
-    if (this.#noNodeTimer !== null) {
-      return this.#cutOffReason === 'no-node' ? Infinity : this.#noNodeTimer.nextStepAt;
-    }
-    return this.isCutOff ? Infinity : (this.#noLeaderTimer?.nextStepAt ?? Infinity);
-  }
-}
-
-function startOrAdvance(stopwatch: Stopwatch | null, now: number): Stopwatch {
-  stopwatch?.step(now);
-  return stopwatch ?? new Stopwatch(now);
-}
-
-function noLeaderTimeoutMs(nodes: readonly TrackedNode[]): number {
-  const electionTimeoutMs = Math.max(...nodes.map(({ state }) => state?.electionTimeoutMs ?? 0));
-  return Math.max(NO_LEADER_MS_MIN, NO_LEADER_ELECTION_TIMEOUTS * electionTimeoutMs);
 }

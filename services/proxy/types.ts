@@ -159,7 +159,7 @@ export interface RouterWork {
 /** Why the router takes requests back from a node. `lost`: its connection broke. `deposed`: it no longer leads. */
 export type RetryReason = 'lost' | 'silent' | 'unhealthy' | 'unanswered' | 'deposed';
 
-/** Why the clients of this proxy should try another one (health.ts). */
+/** Why the clients of this proxy should try another one (cut-off.ts). */
 export type CutOffReason = 'no-node' | 'no-leader';
 
 /** What the router reports for the log and the dashboard. events/report-text.ts has the words. */

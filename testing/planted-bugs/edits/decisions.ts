@@ -137,7 +137,7 @@ export const DECISION_EDITS: readonly Edit[] = [
   },
   {
     name: 'a short outage cuts a proxy off',
-    file: 'services/proxy/health.ts',
+    file: 'services/proxy/cut-off.ts',
     right: 'Math.max(NO_LEADER_MS_MIN,',
     wrong: 'Math.min(NO_LEADER_MS_MIN,',
     symptom: 'cut off only after a long outage',

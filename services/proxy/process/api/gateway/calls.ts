@@ -25,8 +25,9 @@ import { HAS_LEADER, OpenCall, REQUEST_ID } from '../open-call.js';
 import { readRequests, adaptResponses } from '../streams.js';
 import { TextBuffer } from './text-buffer.js';
 import { readDeadline, readAuthorization, readMetadata, usesCertificate } from './headers.js';
-import { encodeJson, InvalidJson, ObjectSplitter } from './json-requests.js';
+import { encodeJson, InvalidJson } from './json-requests.js';
 import { toJson, toJsonChunks, UNSPLIT_BYTES_MAX } from './json-responses.js';
+import { ObjectSplitter } from './object-splitter.js';
 import type { Failure, Output } from './responses.js';
 import { peerOf } from '#runtime/rpc/limits/port-memory.js';
 

@@ -9,7 +9,6 @@
 import { isUtf8 } from 'node:buffer';
 import { encode, type Field, type MessageType } from '#core/protobuf/index.js';
 import { DEPTH_MAX, TooComplex } from '#core/admission/message-cost.js';
-import { TextBuffer } from './text-buffer.js';
 
 /** The text is not a message of the wanted type. The error never quotes a value, which may be a secret. */
 export class InvalidJson extends Error {
@@ -132,6 +131,13 @@ class Tokenizer {
   }
 }
 
+/** A value that does not fit the type of its field. The request is refused. */
+const INVALID = Symbol('invalid');
+/** A name that the field's enum does not have. The value is ignored, except in `GUARD_FIELDS`. */
+const UNKNOWN_NAME = Symbol('unknown name');
+
+type Scalar = string | boolean | number | bigint | Buffer;
+
 /** Reads a JSON object into the form that `encode` takes. */
 function readMessage(type: MessageType, tokens: Tokenizer): object {
   const message: Record<string, unknown> = {};
@@ -140,19 +146,23 @@ function readMessage(type: MessageType, tokens: Tokenizer): object {
     if (seen.has(name)) throw new InvalidJson(`${name} is given more than once`);
     seen.add(name);
   };
+
   tokens.object((name) => {
     // A field may be named as in the .proto file, or in lowerCamelCase.
     const field = type.fields.find(
       (candidate) => candidate.protoName === name || candidate.name === name,
     );
     if (field !== undefined) rejectDuplicate(field.protoName);
+
     // `null` is the only value that begins with this letter. `null` means that the field is not set.
     if (field === undefined || tokens.peek() === 'n') {
       tokens.skipValue();
       return;
     }
+
     if (field.oneof !== '') rejectDuplicate(field.oneof);
-    message[field.name] = field.isRepeated ? readList(field, tokens) : readValue(field, tokens);
+    const value = field.isRepeated ? readList(field, tokens) : readValue(field, tokens);
+    if (value !== UNKNOWN_NAME) message[field.name] = value;
   });
   return message;
 }
@@ -160,7 +170,7 @@ function readMessage(type: MessageType, tokens: Tokenizer): object {
 function readList(field: Field, tokens: Tokenizer): unknown[] {
   const list: unknown[] = [];
   tokens.array(() => list.push(readValue(field, tokens)));
-  return list.filter((value) => value !== undefined);
+  return list.filter((value) => value !== UNKNOWN_NAME);
 }
 
 /** The type in the .proto file, for the kinds of fields that our codec names differently. */
@@ -169,30 +179,47 @@ const PROTO_TYPES: Partial<Record<Field['kind'], string>> = { id: 'int64', unsig
 /** The enums of `Compare`. With their defaults instead of a misspelt name, a transaction would have another guard. */
 const GUARD_FIELDS = ['result', 'target'];
 
-/** Returns undefined for a value that is ignored, which is an unknown name in an enum. */
-function readValue(field: Field, tokens: Tokenizer): unknown {
+/** Reads the value of a field, or one item of a repeated field. Throws InvalidJson if the value does not fit. */
+function readValue(field: Field, tokens: Tokenizer): object | Scalar | typeof UNKNOWN_NAME {
   if (field.type !== null) return readMessage(field.type(), tokens);
+
   const type = PROTO_TYPES[field.kind] ?? field.kind;
-  const next = tokens.peek();
-  const value = next === '{' || next === '[' ? null : readScalar(type, field.values, tokens);
-  if (value === null || (value === undefined && GUARD_FIELDS.includes(field.protoName)))
+  const value = readScalar(type, field.values, tokens);
+  const isMisspeltGuard = value === UNKNOWN_NAME && GUARD_FIELDS.includes(field.protoName);
+  if (value === INVALID || isMisspeltGuard)
     throw new InvalidJson(`invalid value for ${type} field ${field.protoName}`);
   return value;
 }
 
-/** `enumValues` is null unless the field is an enum. Returns null if the value does not fit the type. */
-function readScalar(type: string, enumValues: Field['values'], tokens: Tokenizer): unknown {
-  const isQuoted = tokens.peek() === '"';
-  const value = isQuoted ? tokens.string() : tokens.literal();
+/** `enumValues` is null unless the field is an enum. */
+function readScalar(
+  type: string,
+  enumValues: Field['values'],
+  tokens: Tokenizer,
+): Scalar | typeof INVALID | typeof UNKNOWN_NAME {
+  const next = tokens.peek();
+  if (next === '{' || next === '[') return INVALID;
+  const isQuoted = next === '"';
+  const text = isQuoted ? tokens.string() : tokens.literal();
+
+  // The value of an enum is a number or a name.
   if (enumValues !== null) {
-    if (!isQuoted) return parseInteger(value, 'int32');
-    return Object.hasOwn(enumValues, value) ? enumValues[value] : undefined;
+    if (!isQuoted) return parseInteger(text, 'int32') ?? INVALID;
+    const named = Object.hasOwn(enumValues, text) ? enumValues[text] : undefined;
+    return named ?? UNKNOWN_NAME;
   }
-  if (type === 'bytes') return isQuoted ? parseBase64(value) : null;
-  if (type === 'string') return isQuoted && !/\p{Surrogate}/u.test(value) ? value : null;
-  if (type === 'bool')
-    return isQuoted || !['true', 'false'].includes(value) ? null : value === 'true';
-  return parseInteger(value, type);
+
+  switch (type) {
+    case 'bytes':
+      return isQuoted ? (parseBase64(text) ?? INVALID) : INVALID;
+    case 'string':
+      return isQuoted && !/\p{Surrogate}/u.test(text) ? text : INVALID;
+    case 'bool':
+      return !isQuoted && ['true', 'false'].includes(text) ? text === 'true' : INVALID;
+    default:
+      // An integer may have quotes or not.
+      return parseInteger(text, type) ?? INVALID;
+  }
 }
 
 /**
@@ -218,47 +245,20 @@ const NUMBER_LENGTH_MAX = 100;
 function parseInteger(text: string, type: string): bigint | null {
   const [, unsigned, bits] = INTEGER_TYPE.exec(type) ?? [];
   if (bits === undefined) throw new TypeError(`the gateway can't read fields of type ${type}`);
+
   const parts = text.length > NUMBER_LENGTH_MAX ? null : NUMBER.exec(text);
   if (parts === null) return null;
   const [, sign = '', integerPart = '', fraction = '', exponent = '0'] = parts;
   const digits = BigInt(sign + integerPart + fraction);
   if (digits === 0n) return 0n;
+
   const shift = Number(exponent) - fraction.length;
   if (Math.abs(shift) > NUMBER_LENGTH_MAX) return null;
   const scale = 10n ** BigInt(Math.abs(shift));
   if (shift < 0 && digits % scale !== 0n) return null;
   const value = shift < 0 ? digits / scale : digits * scale;
+
   const size = Number(bits);
   const truncated = unsigned === 'u' ? BigInt.asUintN(size, value) : BigInt.asIntN(size, value);
   return truncated === value ? value : null;
-}
-
-/** Cuts a stream of JSON objects into the texts of single objects. The splitter looks at each character only once. */
-export class ObjectSplitter {
-  /** The beginning of the next object. */
-  readonly rest = new TextBuffer();
-  #depth = 0;
-  #isInString = false;
-  #isEscaped = false;
-
-  /** Yields the objects that end in this part. Throws InvalidJson for anything but space between objects. */
-  *add(part: string): Generator<string> {
-    let start = 0;
-    for (let offset = 0; offset < part.length; offset += 1) {
-      const character = part.charAt(offset);
-      if (this.#depth === 0 && character !== '{') {
-        if (!' \t\r\n'.includes(character)) throw new InvalidJson('invalid JSON: expected {');
-        start = offset + 1;
-      } else if (this.#isEscaped) this.#isEscaped = false;
-      else if (character === '"') this.#isInString = !this.#isInString;
-      else if (this.#isInString) this.#isEscaped = character === '\\';
-      else if (character === '{') this.#depth += 1;
-      else if (character === '}' && --this.#depth === 0) {
-        const text = this.rest.take() + part.slice(start, offset + 1);
-        start = offset + 1;
-        yield text;
-      }
-    }
-    this.rest.add(part.slice(start));
-  }
 }

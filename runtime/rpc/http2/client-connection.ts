@@ -202,7 +202,7 @@ export class ClientConnection extends Connection {
     else this.reset(stream.id, ErrorCode.cancel, end);
   }
 
-  mayOpenWindow(): boolean {
+  askToOpenWindow(): boolean {
     return true;
   }
 

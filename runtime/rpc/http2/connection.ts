@@ -161,7 +161,7 @@ export abstract class Connection implements StreamConnection {
    * rules, before its end.
    */
   protected abstract onStreamRemoved(stream: Stream, wasAborted: boolean): void;
-  abstract mayOpenWindow(stream: Stream): boolean;
+  abstract askToOpenWindow(stream: Stream): boolean;
   abstract finished(stream: Stream): void;
 
   /** Returns the buffer for outgoing frames, and schedules a flush. Some callers need only the flush. */

@@ -56,24 +56,44 @@ export interface CallOrigin extends Pick<StreamConnection, 'sendHeaders'> {
 /** How many characters of a header an error quotes. */
 const QUOTED_LENGTH_MAX = 80;
 
-/** The handler of a unary call gets this object. */
+/**
+ * The handler of a unary call gets this object. A call goes through four phases, and may skip any but the last:
+ * - *receiving*: the call waits for its only request, and for the end of the client's half of the stream. A method that
+ *   takes a stream of requests skips this phase.
+ * - *running*: the handler has started.
+ * - *ended*: `end` has set the status. The call takes no more requests or responses, but the status may still wait
+ *   behind earlier responses, for as long as the client does not read them.
+ * - *closed*: the status is sent, or the stream was reset or has broken. Only now does `cancelled` fire.
+ */
 export class ServerCall implements StreamListener {
-  request: unknown;
-  cancelled = false;
   /** Calls with equal headers share this object. */
   readonly metadata: Metadata;
   readonly #connection: CallOrigin;
   readonly #stream: Stream;
   readonly #head: RequestHead;
+  /** Undefined if the server has no such method. `start` then ends the call. */
   readonly #method: Method | undefined;
-  #streamingCall: StreamingCall | null = null;
-  /** Counts the memory of the call's requests. It is null until the call holds enough memory to count. */
-  #memory: CallMemory | null = null;
-  #upload: 'small' | 'waiting' | 'granted' = 'small';
   #deadline = Infinity;
   #deadlineTimer: NodeJS.Timeout | undefined;
+  /** Counts the memory of the call's requests. It is null until the call holds enough memory to count. */
+  #memory: CallMemory | null = null;
+
+  // Receiving.
+  /** The only request. It is undefined until it has arrived, and always for a stream of requests. */
+  request: unknown;
+  /** A request counts as `small` until `askToOpenWindow` asks for its memory. */
+  #upload: 'small' | 'waiting' | 'granted' = 'small';
+
+  // Running.
+  /** The handler gets this object if the requests or the responses are a stream. Null until the handler starts. */
+  #streamingCall: StreamingCall | null = null;
   #hasSentHeaders = false;
+
+  // Ended and closed.
+  /** True if the call is ended or closed. */
   #isEnded = false;
+  /** True if the call is closed, even after a success. The name comes from grpc-js. */
+  cancelled = false;
   #onCancelled: (() => void) | null = null;
 
   constructor(connection: CallOrigin, stream: Stream, head: RequestHead) {
@@ -88,27 +108,37 @@ export class ServerCall implements StreamListener {
   start(): void {
     const { httpFields, path, timeout, timeoutMs } = this.#head;
     this.#stream.listener = this;
-    if (httpFields !== null) this.#stream.finish(NOT_GRPC);
-    else if (this.#method === undefined)
+
+    const isGrpc = httpFields === null;
+    if (!isGrpc) {
+      this.#stream.finish(NOT_GRPC);
+      return;
+    }
+    if (this.#method === undefined) {
       this.#fail(
         status.UNIMPLEMENTED,
         `The server does not implement the method ${path.slice(0, QUOTED_LENGTH_MAX)}`,
       );
-    else if (Number.isNaN(timeoutMs))
+      return;
+    }
+    if (Number.isNaN(timeoutMs)) {
       this.unreadable({
         code: status.INTERNAL,
         details: `Invalid grpc-timeout value "${timeout.slice(0, QUOTED_LENGTH_MAX)}"`,
       });
-    else {
-      if (timeoutMs <= TIMER_MS_MAX) {
-        this.#deadline = Date.now() + timeoutMs;
-        this.#deadlineTimer = setTimeout(
-          () => this.#fail(status.DEADLINE_EXCEEDED, 'Deadline exceeded'),
-          timeoutMs,
-        );
-      }
-      if (this.#method.requestStream) this.#runHandler(this.#method);
+      return;
     }
+
+    // A timeout that is too long for a timer counts as no deadline.
+    if (timeoutMs <= TIMER_MS_MAX) {
+      this.#deadline = Date.now() + timeoutMs;
+      this.#deadlineTimer = setTimeout(
+        () => this.#fail(status.DEADLINE_EXCEEDED, 'Deadline exceeded'),
+        timeoutMs,
+      );
+    }
+
+    if (this.#method.requestStream) this.#runHandler(this.#method);
   }
 
   /** As in grpc-js, `cancelled` fires at the end of every call. This class is not an EventEmitter, to save memory. */
@@ -135,12 +165,14 @@ export class ServerCall implements StreamListener {
   }
 
   /**
-   * A client interleaves the frames of its requests. So flow control must hold back a large request until the server
-   * has reserved memory for it.
+   * Returns whether the client may send more now. For a large request, this also starts to reserve its memory, and
+   * opens the window when the memory is granted. A client interleaves the frames of its requests, so only flow control
+   * can hold back a large request until then.
    */
-  mayOpenWindow(): boolean {
+  askToOpenWindow(): boolean {
     const stream = this.#stream;
     if (this.#streamingCall !== null || this.#isEnded || this.#upload === 'granted') return true;
+
     // While more than half of the first window is left, the request may be small.
     if (this.#upload === 'small' && stream.receiveWindow <= stream.firstWindowBytes / 2) {
       this.#upload = 'waiting';
@@ -165,6 +197,7 @@ export class ServerCall implements StreamListener {
   }
 
   received(message: Buffer): void {
+    // Check a large message, and count its memory, before it is decoded. Either may end the call.
     if (message.length > UNCHECKED_BYTES_MAX && !this.#isEnded) {
       const problem = this.#ensureMemory().admit(message, this.#streamingCall?.readableLength);
       // A status with metadata is already one of Relevo's errors. `unreadable` may replace any other status with a
@@ -173,7 +206,8 @@ export class ServerCall implements StreamListener {
       else if (problem !== null) this.unreadable(problem);
     }
     if (this.#isEnded) return;
-    // A view would keep all bytes that arrived with the message, and those are not counted.
+
+    // Decode it. A view would keep all bytes that arrived with the message, and those are not counted.
     const keepsOtherBytes = message.buffer.byteLength - message.length > Buffer.poolSize;
     let request: unknown;
     try {
@@ -182,12 +216,15 @@ export class ServerCall implements StreamListener {
       this.unreadable({ code: status.INTERNAL, details: 'Error deserializing request' });
       return;
     }
+
+    // A stream of requests goes to the running handler. An only request waits for `halfClosed`.
     if (this.#streamingCall !== null) {
       if (!this.#streamingCall.push(request)) this.#stream.pause();
     } else if (this.request === undefined) this.request = request;
     else this.#failRequestCount('a second');
   }
 
+  /** Ends the stream of requests, or starts the handler with the only request. */
   halfClosed(): void {
     if (this.#streamingCall !== null) this.#streamingCall.push(null);
     else if (this.request === undefined) this.#failRequestCount('no');
@@ -200,11 +237,14 @@ export class ServerCall implements StreamListener {
     this.end((isFirst ? this.#connection.services.explain(problem) : null) ?? problem);
   }
 
+  /** The last event of the stream. After a reset or a broken connection, it may come without any call of `end`. */
   closed(): void {
-    this.cancelled = this.#isEnded = true;
+    this.#isEnded = true;
+    this.cancelled = true;
     if (this.#deadlineTimer !== undefined) clearTimeout(this.#deadlineTimer);
     const streamingCall = this.#streamingCall;
     this.#memory?.release();
+
     try {
       if (streamingCall === null) this.#onCancelled?.();
       // Cancel later, because the handler may be in the middle of a write.
@@ -217,6 +257,7 @@ export class ServerCall implements StreamListener {
   /** Encodes and sends a response. `sent` is called when the whole response has passed flow control. */
   send(response: unknown, sent: (() => void) | null): void {
     if (this.#isEnded || this.#method === undefined) return;
+
     let message: EncodedMessage;
     try {
       message = response instanceof LongMessage ? response : this.#method.serialize(response);
@@ -224,6 +265,7 @@ export class ServerCall implements StreamListener {
       this.#fail(status.INTERNAL, 'Error serializing response');
       return;
     }
+
     const { responseBytesMax } = this.#connection.services;
     if (message.length > responseBytesMax) {
       this.#fail(
@@ -232,6 +274,7 @@ export class ServerCall implements StreamListener {
       );
       return;
     }
+
     this.sendHeaders();
     this.#stream.write(message, sent);
   }
@@ -241,13 +284,15 @@ export class ServerCall implements StreamListener {
     this.#hasSentHeaders = true;
   }
 
-  end(end: CallStatus): void {
+  /** Sets the status, unless the call has ended. If no response waits to be sent, the call also closes at once. */
+  end(callStatus: CallStatus): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
     this.#memory?.release();
+
     // A handler that has taken the stream gets no more messages either.
     this.#stream.listener = this;
-    const trailers = encodeTrailers(end);
+    const trailers = encodeTrailers(callStatus);
     this.#stream.finish(
       this.#hasSentHeaders ? trailers : Buffer.concat([RESPONSE_HEADERS, trailers]),
     );
@@ -270,6 +315,7 @@ export class ServerCall implements StreamListener {
     if (requestStream || responseStream)
       this.#streamingCall = new StreamingCall(this, this.#stream);
     if (!requestStream) this.#memory?.markRunning();
+
     handle(this.#streamingCall ?? this, (error, response, metadata) => {
       if (error === null) this.send(response, null);
       const end = error === null ? OK : toCallStatus(error);

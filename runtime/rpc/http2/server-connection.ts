@@ -193,8 +193,8 @@ export class ServerConnection extends Connection implements CallOrigin {
     return this.#refusedLastTime;
   }
 
-  mayOpenWindow({ listener }: Stream): boolean {
-    return !(listener instanceof ServerCall) || listener.mayOpenWindow();
+  askToOpenWindow({ listener }: Stream): boolean {
+    return !(listener instanceof ServerCall) || listener.askToOpenWindow();
   }
 
   finished(stream: Stream): void {

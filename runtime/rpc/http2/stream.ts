@@ -58,7 +58,7 @@ export interface StreamConnection {
   schedule(stream: Stream): void;
   sendHeaders(stream: Stream, block: Buffer, isLast: boolean): void;
   /** Returns false if the other side must not send more yet. The connection then calls `openWindow` later. */
-  mayOpenWindow(stream: Stream): boolean;
+  askToOpenWindow(stream: Stream): boolean;
   /** The stream has sent its last frame. */
   finished(stream: Stream): void;
 }
@@ -374,7 +374,7 @@ export class Stream {
   /** Lets the other side send more, if it has used half of its window. */
   openWindow(): void {
     const { windowBytes } = this.#connection.limits;
-    if (this.receiveWindow > windowBytes / 2 || !this.#connection.mayOpenWindow(this)) return;
+    if (this.receiveWindow > windowBytes / 2 || !this.#connection.askToOpenWindow(this)) return;
     this.#connection
       .output()
       .addNumber(FrameType.windowUpdate, this.id, windowBytes - this.receiveWindow);

@@ -172,6 +172,8 @@ class RequestReader {
   readonly #declaredBytes: number;
   readonly #refuse: (failure: Failure) => void;
   #isStopped = false;
+  /** Returns how many earlier requests the handler has not taken. With `readOne`, there are none. */
+  #countUnread = (): number => 0;
 
   // The state of `readOne`.
   readonly #bodyText = new TextBuffer();
@@ -179,8 +181,6 @@ class RequestReader {
 
   // The state of `readMany`.
   readonly #splitter = new ObjectSplitter();
-  /** Returns how many requests of a stream the handler has not taken. */
-  #countUnread = (): number => 0;
   /** Ends the stream of requests. Null until the first request has arrived. */
   #endRequests: (() => void) | null = null;
 

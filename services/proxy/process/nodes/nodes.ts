@@ -159,6 +159,8 @@ export class Nodes implements Backend, BackendStatus {
       if (ids.has(id) && dialer.isMember === memberIds.includes(id)) continue;
       dialer.close();
       this.#dialers.delete(id);
+      // A node that has just become a member gets a new dialer too. The router does not know that node yet, and so
+      // reports this reason only for a former member.
       this.#clusterIdentity.disconnect(id, 'it is no longer a member', performance.now());
     }
     const added = [...ids].filter((id) => !this.#dialers.has(id));

@@ -389,6 +389,13 @@ describe('a proxy in front of one real node', () => {
     expect(String(failure)).toMatch(/PROXY_PORT/);
   });
 
+  test('a proxy whose client port is busy releases what it has built', async () => {
+    const events: string[] = [];
+    const starting = startProxy(config, (_level, event) => events.push(event));
+    await expect(starting).rejects.toThrow(/PROXY_PORT/);
+    expect(events).toContain('stopped');
+  });
+
   test('the log has an address at which the dashboard answers', async () => {
     const message = String(logged.find(({ event }) => event === 'listening')?.data['message']);
     const [, address = ''] = /dashboard at (\S+)/.exec(message) ?? [];

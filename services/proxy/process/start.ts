@@ -212,12 +212,15 @@ export class RunningProxy {
     this.#setServing = this.#addGrpcServices(this.#services, this.#endpoints);
   }
 
-  /** Opens the ports, and begins to dial the nodes. */
+  /** Opens the ports, and begins to dial the nodes. If a port can't be opened, stops the proxy and rejects. */
   async start(): Promise<void> {
     const { name, host, port, httpPort } = this.#config;
-    this.port = await this.#server.listen(host, port).catch((error: unknown) => {
+    try {
+      this.port = await this.#server.listen(host, port);
+    } catch (error) {
+      await this.stop();
       throw explainListenError(error, 'PROXY_PORT', host, port);
-    });
+    }
 
     this.#addMetrics();
     this.#stopWarning = warnDaily(name, this.#allIdentities, (message) =>

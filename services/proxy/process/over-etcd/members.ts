@@ -51,6 +51,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   /** The last list of members that etcd has sent. */
   #listedMembers: readonly Member[] = [];
   #refreshTimer: NodeJS.Timeout | undefined;
+  #isClosed = false;
 
   // What the responses have shown about the cluster.
   /** The id of the etcd cluster, or 0 until a member has answered. */
@@ -122,6 +123,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   }
 
   close(): void {
+    this.#isClosed = true;
     clearInterval(this.#refreshTimer);
     for (const member of this.#byNodeId.values()) member.close();
     this.identity?.close();
@@ -295,7 +297,8 @@ export class EtcdMembers implements BackendStatus, MemberContext {
       return;
     }
 
-    this.#updateConnections();
+    // The list may arrive after `close`. Nothing would close a new connection then.
+    if (!this.#isClosed) this.#updateConnections();
   }
 
   /** A member's name comes only with the list, so the log may have used another name before. */

@@ -31,7 +31,7 @@ import type { NodeId } from '#core/raft/index.js';
 import { ANONYMOUS, RequestKind, effectiveTimeoutMs, type Request } from '#core/envelope/frames.js';
 import { auditWrite } from '#services/node/auth/audit.js';
 import { identifyUser } from '#services/node/auth/users.js';
-import type { Ports } from '#services/node/ports.js';
+import type { ConnectionId, Ports } from '#services/node/ports.js';
 import {
   clientUnitsPerEvent,
   memoryOf,
@@ -209,6 +209,14 @@ export class Writes {
     if ((this.#config.rules?.node ?? NODE_RULES).forgetsProposals()) {
       this.proposals.abandonInLog('this node lost the leadership meanwhile.');
     }
+  }
+
+  /** Drops the waiting requests of a closed connection. Its proposals and running password jobs continue. */
+  forget(connection: ConnectionId): void {
+    this.throttle.takeIf(({ origin }) => origin.connection === connection);
+    for (const change of this.memberChanges)
+      if (change.origin.connection === connection) this.memberChanges.delete(change);
+    this.passwords.forget(connection);
   }
 
   /** Answers all waiting clients when this node can no longer write. `reason` is their error message. */

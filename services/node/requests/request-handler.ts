@@ -9,13 +9,7 @@
  * An unexpected error ends only its request. That is safe because nothing here changes the replicated state.
  */
 import type { ClusterContext } from '#core/kv/index.js';
-import {
-  awaitsReply,
-  countsTowardRequestsMax,
-  RequestKind,
-  type Request,
-  type ErrorCode,
-} from '#core/envelope/frames.js';
+import { awaitsReply, RequestKind, type Request, type ErrorCode } from '#core/envelope/frames.js';
 import { Forwarding } from '#services/follower/forwarding.js';
 import { Writes } from '#services/leader/writes.js';
 import { LoginUses, LOGIN_REPORT_ID } from '../auth/login-uses.js';
@@ -82,8 +76,11 @@ export class RequestHandler {
   }
 
   /**
-   * Reserves memory for requests that have just arrived, and returns the requests that still must be handled. Rejects
-   * the requests that get no memory. Pings, grants and cancellations take no memory, so they are handled at once.
+   * Opens the requests that have just arrived, which reserves their memory. Returns the requests for the backlog, and
+   * rejects those that get no memory.
+   *
+   * The other requests are handled at once. A ping is open until its reply, but reserves 0 bytes. Grants, cancellations
+   * and login reports get no reply, so they are never opened.
    */
   admit(
     connection: ConnectionId,
@@ -95,14 +92,18 @@ export class RequestHandler {
     const admitted: Request[] = [];
     for (const request of requests) {
       const { id, kind } = request;
-      if (!awaitsReply(kind) || isLoginReport(connection, request))
+      if (!awaitsReply(kind) || isLoginReport(connection, request)) {
         this.handle(connection, request, context, now);
+        continue;
+      }
+
       // Only the message of a peer can repeat an id. The admission refuses that for clients.
-      else if (open.has(connection, id)) continue;
-      else if (!this.#rules.admits(open.add(connection, request)))
-        this.replies.overloaded({ connection, id });
-      else if (countsTowardRequestsMax(kind)) admitted.push(request);
-      else this.handle(connection, request, context, now);
+      if (open.has(connection, id)) continue;
+
+      const hasMemory = open.add(connection, request);
+      if (!this.#rules.admits(hasMemory)) this.replies.overloaded({ connection, id });
+      else if (kind === RequestKind.ping) this.handle(connection, request, context, now);
+      else admitted.push(request);
     }
     return admitted;
   }
@@ -142,12 +143,13 @@ export class RequestHandler {
   /** Drops the requests of a closed connection. Writes that are proposed still take effect. */
   onConnectionClosed(connection: ConnectionId): void {
     this.#sessionLimit.forget(connection);
-    if (!this.replies.open.closeAll(connection)) return;
+
+    // Every request in the queues below is open (see `checkInvariants`). So the search can be skipped if none was open.
+    const hadOpenRequests = this.replies.open.closeAll(connection);
+    if (!hadOpenRequests) return;
+
     this.reads.forget(connection);
-    this.writes.throttle.takeIf(({ origin }) => origin.connection === connection);
-    for (const change of this.writes.memberChanges)
-      if (change.origin.connection === connection) this.writes.memberChanges.delete(change);
-    this.writes.passwords.forget(connection);
+    this.writes.forget(connection);
     this.forwarding.forget(connection);
   }
 

@@ -504,20 +504,9 @@ export class Replica {
     }
   }
 
-  /**
-   * Runs every timer that `#requests.deadline` covers. If a timer were left out, that deadline would stay in the past.
-   */
-  #tickRequests(): void {
-    this.#requests.tick(this.#now);
-    const { writes, logins } = this.#requests;
-    const { passwords } = writes;
-    if (this.#now >= passwords.deadline) passwords.tick(this.store.auth, this.#now);
-    if (this.#now >= logins.deadline) logins.tick(this.#requestContext(), this.#now);
-  }
-
   #tick(): void {
     if (this.#now >= this.raft.deadline()) this.#step({ type: 'tick' });
-    this.#tickRequests();
+    this.#requests.tick(this.#requestContext(), this.#now);
     if (this.#now >= this.#leadership.deadline) this.#tickAsLeader();
     const { greeted } = this.#members;
     const identity = this.#firstLeadership?.poll(this.raft, this.store.appliedIndex, greeted);
@@ -679,7 +668,7 @@ export class Replica {
    * After a storage failure, the node still sends the remaining parts of long ranges, and ends the ranges that stall.
    */
   #advanceAfterFailure(): void {
-    this.#tickRequests();
+    this.#requests.tick(this.#requestContext(), this.#now);
     if (this.#requests.reads.isActive) this.#answerReads();
   }
 

@@ -122,6 +122,10 @@ class Bench {
     return this.replies.filter(({ code }) => code !== '').map(({ id, code }) => [id, code]);
   }
 
+  tick(now: number): void {
+    this.handler.tick(this.context, now);
+  }
+
   settle(now: number): void {
     this.handler.reads.answer(this.context, now);
     this.handler.endEvent(now);
@@ -235,10 +239,10 @@ describe('what clients make a node hold is bounded, and one more is told which b
     const bench = new Bench({}, { store: begun() });
     bench.ask(RequestKind.staleRead, 1, { ...READ, minRevision: 9, timeoutMs: 2 ** 32 - 1 });
     bench.settle(0);
-    bench.handler.tick(599_999);
+    bench.tick(599_999);
     bench.settle(599_999);
     expect(bench.refused).toEqual([]);
-    bench.handler.tick(600_099);
+    bench.tick(600_099);
     bench.settle(600_099);
     expect(bench.refused).toEqual([[1, 'timeout']]);
   });

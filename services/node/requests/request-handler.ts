@@ -64,7 +64,7 @@ export class RequestHandler {
     return this.writes.size + this.reads.waiting + this.forwarding.size;
   }
 
-  /** When the next tick is due, in ms. */
+  /** When `tick`, `resumePostponed` or `reads.answer` is due, in ms. */
   get deadline(): number {
     const deadline = Math.min(
       this.#timeoutCheckAt,
@@ -153,13 +153,19 @@ export class RequestHandler {
     this.forwarding.forget(connection);
   }
 
-  /** Retries reads, and rejects the reads and forwarded requests that have timed out. */
-  tick(now: number): void {
+  /** Runs the timers that are due: for retries of reads, for timeouts, for passwords and for logins. */
+  tick(context: RequestContext, now: number): void {
     if (this.reads.waiting > 0) this.reads.tick(now);
-    if (now < this.#timeoutCheckAt) return;
-    this.#timeoutCheckAt = Infinity;
-    this.reads.expire(now);
-    this.forwarding.expire(now);
+
+    if (now >= this.#timeoutCheckAt) {
+      this.#timeoutCheckAt = Infinity;
+      this.reads.expire(now);
+      this.forwarding.expire(now);
+    }
+
+    const { passwords } = this.writes;
+    if (now >= passwords.deadline) passwords.tick(context.store.auth, now);
+    if (now >= this.logins.deadline) this.logins.tick(context, now);
   }
 
   /** Answers all pending requests when this node can no longer write. `reason` is their error message. */

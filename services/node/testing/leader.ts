@@ -137,7 +137,7 @@ export class LoneLeader {
     const { handler } = this;
     const end = this.#now + ms;
     for (; this.#now <= end; this.#now = Math.max(this.#now + 1, handler.deadline)) {
-      handler.tick(this.#now);
+      handler.tick(this.#context, this.#now);
       if (handler.writes.hasPostponed) handler.resumePostponed(this.#context, this.#now);
       if (handler.reads.isActive) handler.reads.answer(this.#context, this.#now);
       handler.endEvent(this.#now);

@@ -137,7 +137,7 @@ class World {
     this.now = Math.max(this.now, next);
     for (const node of this.#nodes.values()) {
       if (node.waiting === 0) continue;
-      node.tick(this.now);
+      node.tick(this.#context(), this.now);
       node.reads.answer({ store: this.#store, duties: null, caughtUp: true }, this.now);
       node.endEvent(this.now);
       node.reads.checkInvariants(this.now);
@@ -222,7 +222,13 @@ class World {
   }
 
   #request(node: number, requests: readonly Request[]): void {
-    const standing: RequestContext = {
+    for (const request of requests) {
+      this.#nodes.get(node)?.handle(PROXY, request, this.#context(), this.now);
+    }
+  }
+
+  #context(): RequestContext {
+    return {
       role: 'follower',
       leader: nodeId(1),
       store: this.#store,
@@ -235,9 +241,6 @@ class World {
       stopping: false,
       failure: null,
     };
-    for (const request of requests) {
-      this.#nodes.get(node)?.handle(PROXY, request, standing, this.now);
-    }
   }
 }
 

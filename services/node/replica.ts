@@ -82,8 +82,8 @@ export type { RecoveredReplica } from './recovery.js';
 export type { PeerMessage, Ports, ReplicaEvent, Report } from './ports.js';
 
 /**
- * The only events that a node handles after a storage failure. The node still answers stale reads, rejects other
- * requests, and can be stopped.
+ * The only events that a failed node handles (see `#fail`). The node still answers stale reads, rejects other requests,
+ * and can be stopped.
  */
 const HANDLED_AFTER_FAILURE: ReadonlySet<ReplicaEvent['type']> = new Set([
   'requests',
@@ -107,30 +107,43 @@ export class Replica {
   readonly founding: Founding;
   readonly cluster: ClusterContext;
   readonly counters = new ReplicaCounters();
+
   readonly #config: ReplicaConfig;
   readonly #ports: Ports;
+  /** All modules together, only for the checks of invariants. Other code uses the fields below. */
   readonly #modules: Modules;
-  readonly #work: EventWork;
+
+  // Requests.
   readonly #backlog = new Backlog();
   readonly #requests: RequestHandler;
-  readonly #applier: Applier;
-  readonly #members: Members;
-  readonly #health: NodeHealth;
-  readonly #stateCheck: StateCheck;
-  readonly #leadership: Leadership;
+
+  // The log and the replicated state.
   readonly #driver: RaftDriver;
-  readonly #entryEvents: EntryEvents;
-  readonly #catchUpEvents: CatchUpEvents;
+  readonly #applier: Applier;
   readonly #snapshots: Snapshots;
-  readonly #checkDivergence: () => void;
+  readonly #members: Members;
+  readonly #commitAtStart: number;
+
+  // The leader's role.
+  readonly #leadership: Leadership;
   readonly #memberRecords: MemberRecords;
   readonly #memberChanges: MemberChanges;
+
+  // The follower's role.
   readonly #snapshotInstall: SnapshotInstall;
   readonly #acknowledgements: Acknowledgements;
   /** Decides when this node asks to become the leader. Null unless `asksToLead` is set and the node has never asked. */
   readonly #firstLeadership: FirstLeadership | null;
-  readonly #commitAtStart: number;
+
+  // Health, shutdown and monitoring.
+  readonly #health: NodeHealth;
+  readonly #stateCheck: StateCheck;
+  readonly #checkDivergence: () => void;
   readonly #shutdown: Shutdown;
+  readonly #work: EventWork;
+  readonly #entryEvents: EntryEvents;
+  readonly #catchUpEvents: CatchUpEvents;
+
   #now = 0;
   #hasMoreWork = false;
   #hasPublishedAuthOff = false;
@@ -147,35 +160,41 @@ export class Replica {
       stepRaft: (event) => this.#step(event),
       now: () => this.#now,
     });
-    this.#modules = modules;
-    this.cluster = modules.cluster;
-    this.#memberChanges = modules.memberChanges;
+
     this.identity = identity;
     this.raft = modules.raft;
     this.storage = modules.storage;
     this.peerPolicy = modules.peerPolicy;
-    this.#commitAtStart = modules.raft.commitIndex;
+    this.founding = modules.founding;
+    this.cluster = modules.cluster;
+
     this.#config = config;
     this.#ports = ports;
-    this.#work = modules.work;
+    this.#modules = modules;
     this.#requests = modules.requests;
-    this.#applier = modules.applier;
-    this.#members = modules.members;
-    this.founding = modules.founding;
-    this.#health = modules.health;
-    this.#stateCheck = modules.stateCheck;
-    this.#leadership = modules.leadership;
+
     this.#driver = modules.driver;
-    this.#entryEvents = modules.entryEvents;
-    this.#catchUpEvents = modules.catchUpEvents;
+    this.#applier = modules.applier;
     this.#snapshots = modules.snapshots;
+    this.#members = modules.members;
+    this.#commitAtStart = modules.raft.commitIndex;
+
+    this.#leadership = modules.leadership;
     this.#memberRecords = modules.records;
+    this.#memberChanges = modules.memberChanges;
+
     this.#snapshotInstall = modules.snapshotInstall;
     this.#acknowledgements = modules.acknowledgements;
-    this.#shutdown = modules.shutdown;
-    this.#checkDivergence = modules.checkDivergence;
     const asksToLead = config.asksToLead && !identity.askedToLead;
     this.#firstLeadership = asksToLead ? new FirstLeadership(identity) : null;
+
+    this.#health = modules.health;
+    this.#stateCheck = modules.stateCheck;
+    this.#checkDivergence = modules.checkDivergence;
+    this.#shutdown = modules.shutdown;
+    this.#work = modules.work;
+    this.#entryEvents = modules.entryEvents;
+    this.#catchUpEvents = modules.catchUpEvents;
 
     const last = this.raft.lastIndex;
     const applied = this.store.appliedIndex;
@@ -198,13 +217,16 @@ export class Replica {
   /** Processes one event completely, and does the resulting I/O through `Ports`. `now` is a monotonic clock, in ms. */
   handle(event: ReplicaEvent, now: number): void {
     this.#beginEvent(now);
+
     if (this.#health.failure === null || HANDLED_AFTER_FAILURE.has(event.type))
       this.#dispatch(event);
     if (event.type === 'tick') this.#backlog.onTick();
     if (this.#backlog.isDue) this.#drainBacklog();
     this.#work.countAs('received');
+
     if (this.#health.failure === null) this.#advance();
     else this.#advanceAfterFailure();
+
     this.#endEvent();
   }
 
@@ -432,14 +454,26 @@ export class Replica {
       caughtUp,
       completeness: this.completeness,
       unapplied: this.raft.lastIndex - store.appliedIndex,
-      isDiskBehind:
-        (this.raft.durableIndex < store.appliedIndex || !caughtUp) &&
-        this.storage.cachedLogBytes > memoryOf(this.#config).log / 2,
+      isDiskBehind: this.#isDiskBehind(caughtUp),
       stopping: this.#health.isStopping,
       failure: this.#health.failure,
       divergence: this.#health.divergence,
       cluster: this.cluster,
     };
+  }
+
+  /**
+   * Whether new writes must wait, because the log holds too much memory. The window of `Writes` counts only this
+   * leader's unapplied proposals, so it misses this case:
+   * 1. The leader's disk is slow, and the followers commit entries without it.
+   * 2. The leader applies these entries, which makes room in the window for more writes.
+   * 3. The entries stay in memory until they are on the leader's disk, so the memory would grow without a limit.
+   *
+   * The window also misses the entries of earlier terms, which a leader has until it has caught up.
+   */
+  #isDiskBehind(caughtUp: boolean): boolean {
+    const hasEntriesOutsideWindow = this.raft.durableIndex < this.store.appliedIndex || !caughtUp;
+    return hasEntriesOutsideWindow && this.storage.cachedLogBytes > memoryOf(this.#config).log / 2;
   }
 
   readonly #giveLeaderEvidence = (): ReadEvidence | undefined => {
@@ -508,6 +542,7 @@ export class Replica {
     if (this.#now >= this.raft.deadline()) this.#step({ type: 'tick' });
     this.#requests.tick(this.#requestContext(), this.#now);
     if (this.#now >= this.#leadership.deadline) this.#tickAsLeader();
+
     const { greeted } = this.#members;
     const identity = this.#firstLeadership?.poll(this.raft, this.store.appliedIndex, greeted);
     // The node asks for the leadership only when identity.json is on disk (the event `identity-saved`).
@@ -516,12 +551,19 @@ export class Replica {
 
   #tickAsLeader(): void {
     this.#leadership.performDuties(this.#now);
+
     const node = this.#leadership.findLearnerToPromote(this.#now);
     if (node !== undefined)
       this.#step({ type: 'change-membership', change: { type: 'promote', node } });
-    if (!this.#health.disk.isStalled) return;
-    // The leader transfers the leadership only if another voter has a faster disk. The disks can only be compared while
-    // they write, so an idle leader proposes a no-op.
+
+    if (this.#health.disk.isStalled) this.#handOverToFasterDisk();
+  }
+
+  /**
+   * Transfers the leadership only if another voter has a faster disk. The disks can only be compared while they write,
+   * so an idle leader proposes a no-op.
+   */
+  #handOverToFasterDisk(): void {
     if (this.#health.disk.isSlowest) this.#step({ type: 'disk-stalled' });
     else if (this.raft.durableIndex === this.raft.lastIndex)
       this.#requests.writes.proposals.addOwn({ kind: 'no-op' });
@@ -574,7 +616,13 @@ export class Replica {
     this.#snapshots.onLogDurable(this.#now);
   }
 
-  /** Puts the node into the failed state, in which it neither writes to the disk nor applies entries. */
+  /**
+   * Puts the node into the failed state, in which it does not propose, apply or acknowledge entries.
+   *
+   * The storage stops only if the disk itself has failed. After another failure, such as an unreadable entry, it may
+   * still write the entries of this event, a slice of a snapshot, or a note of the commit index. That is harmless,
+   * because a healthy node would write the same.
+   */
   #fail(failure: Failure): void {
     this.#driver.resign(this.#now);
     this.#health.fail(failure, this.#now);
@@ -586,39 +634,43 @@ export class Replica {
   /**
    * Completes the work that the event caused. Most events concern one module, so each module runs only if it has work.
    *
-   * Safety needs this order:
-   * - Applying is the only step here that can fail the node. A failed node must not propose, apply or acknowledge
-   *   entries. So proposing comes before it, and the delayed acknowledgement looks at the failure again.
-   * - `checkHistory` runs in every event, because the storage may replace the files in the next one.
-   *
-   * Progress needs this order, because the next event may be far away:
-   * - Applying comes before the steps that wait for it: the delayed acknowledgement, changes of members, postponed
-   *   writes, freeing memory, and reads.
-   * - The ReadIndex request comes before the answers, because a single voter confirms it at once.
-   * - `#hasMoreWork` comes last, because the steps after `#propose` can queue proposals too.
-   *
-   * `countAs` takes all work since its last call, so it must directly follow the steps that it counts.
+   * A step comes after the steps that it waits for, because the next event may be far away. `countAs` takes all work
+   * since its last call, so it must directly follow the steps that it counts.
    */
   #advance(): void {
     const now = this.#now;
     const { reads, writes } = this.#requests;
+
     if (this.#health.isStopping) this.#shutdown.handOver();
     if (this.#firstLeadership?.takeRetry(this.raft, now) === true) this.#askToLead();
+
+    // Proposing comes before applying, because a failed node must not propose.
     if (writes.proposals.queued.length > 0) this.#propose();
+
+    // This check runs in every event, because the storage may replace the files in the next one.
     this.#snapshotInstall.checkHistory();
     if (this.storage.isLoadingSnapshot) this.#snapshotInstall.makeRoom();
+
+    // Applying is the only step here that can fail the node. The node must then acknowledge nothing.
     const hasEntries = this.#applier.hasEntries;
     if (hasEntries) this.#applyCommitted();
     const durable = this.#health.failure === null ? this.#acknowledgements.takeDelayed() : null;
     if (durable !== null) this.#onLogDurable(durable);
+
+    // These steps and the reads wait for applied entries.
     if (writes.memberChanges.size > 0) this.#memberChanges.advance(this.caughtUp, now);
     if (writes.hasPostponed) this.#requests.resumePostponed(this.#requestContext(), now);
     const mayHaveGarbage = hasEntries || this.store.history.hasWork || now >= this.#health.checkAt;
     const isCompacting = mayHaveGarbage && this.#freeMemory();
     this.#work.countAs('applied');
+
+    // The ReadIndex request comes before the answers, because a single voter confirms it at once.
     if (reads.waiting > 0 || !this.#health.contact.isSettled) this.#requestReadIndex();
     const isReading = reads.isActive && this.#answerReads();
+
     if (now >= this.#snapshots.deadline) this.#writeSnapshotSlice();
+
+    // This comes last, because the steps after `#propose` can queue proposals too.
     const isApplying =
       this.raft.commitIndex > this.store.appliedIndex && this.#applier.entriesAllowed > 0;
     const isProposing = writes.proposals.queued.length > 0;
@@ -664,9 +716,7 @@ export class Replica {
     this.#work.countAs('saved');
   }
 
-  /**
-   * After a storage failure, the node still sends the remaining parts of long ranges, and ends the ranges that stall.
-   */
+  /** A failed node still sends the remaining parts of long ranges, and ends the ranges that stall. */
   #advanceAfterFailure(): void {
     this.#requests.tick(this.#requestContext(), this.#now);
     if (this.#requests.reads.isActive) this.#answerReads();
@@ -681,23 +731,36 @@ export class Replica {
 
   /** Sends the replies of this event. If a health check is due, also runs the check and publishes `state()`. */
   #endEvent(): void {
+    // The check for divergence can reject reads, so it comes before the replies are sent.
     if (this.#now >= this.#health.checkAt && this.#health.failure === null) {
       this.#checkDivergence();
       this.#snapshots.releaseKeptLog(this.#now);
     }
+
+    this.#sendReplies();
+    this.#updateHealth();
+    this.storage.uncork();
+
+    const { counters } = this;
+    counters.workOfEventMax = Math.max(counters.workOfEventMax, totalWork(this.#work.done));
+  }
+
+  #sendReplies(): void {
     this.#work.countReplies(this.#requests.replies.units);
     // Proxies log keys while authentication is disabled. So the proxies must learn that authentication is now enabled
     // before they get the next reply.
     if (this.#hasPublishedAuthOff && this.store.auth.enabled) this.#publish();
     this.#requests.endEvent(this.#now);
+  }
+
+  /** Publishes `state()` after each periodic check, and as soon as the node's data has become complete. */
+  #updateHealth(): void {
     const isDue = this.#now >= this.#health.checkAt;
     if (isDue) this.#checkHealth();
+
     const hasBecomeComplete =
       this.completeness.reason !== null && this.#health.checkCompleteness(this.caughtUp, this.#now);
     if (isDue || hasBecomeComplete) this.#publish();
-    this.storage.uncork();
-    const { counters } = this;
-    counters.workOfEventMax = Math.max(counters.workOfEventMax, totalWork(this.#work.done));
   }
 
   /** Runs the periodic checks. No acknowledgement and no reply depends on these checks. */

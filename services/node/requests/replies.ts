@@ -121,18 +121,21 @@ export class Replies {
 
   /** Adds the reply to a command that was applied. */
   applied(to: Requester, command: Command, applied: Applied): void {
-    if (applied.kind === 'refused') this.refused(to, applied);
-    else if (applied.kind === 'session-opened') this.#succeed(to).session = applied.session;
-    else if (applied.kind === 'done' || applied.kind === 'logged-in' || command.kind !== 'write')
-      this.done(to);
-    else if (applied.kind === 'change-member')
-      this.#addResult(
-        to,
-        command.operation,
-        { ...applied, members: this.#describeMembers() },
-        true,
-      );
-    else this.#addResult(to, command.operation, applied, true);
+    switch (applied.kind) {
+      case 'refused':
+        this.refused(to, applied);
+        return;
+      case 'session-opened':
+        this.#succeed(to).session = applied.session;
+        return;
+      case 'done':
+      case 'logged-in':
+        this.done(to);
+        return;
+      default:
+        if (command.kind === 'write') this.#addWriteResult(to, command.operation, applied);
+        else this.done(to);
+    }
   }
 
   response(to: Requester, payload: Uint8Array, linearizable: boolean): Reply {
@@ -264,6 +267,24 @@ export class Replies {
     this.#add(connection, { ...reply, id }, reply.servedBy);
   }
 
+  /**
+   * Whether so many bytes wait for this connection that it should get no further large response. The send buffer alone
+   * does not show that:
+   * 1. One event answers many requests of a client, each with a large response.
+   * 2. The replies stay here until the event ends, so the send buffer is still empty at the last request.
+   * 3. All responses then reach the buffer at once, and may exceed its limit by far.
+   *
+   * So the collected replies count too. Their size is known only as a total of all connections. In a busy event, a fast
+   * reader may therefore count as slow.
+   */
+  isSlowReader({ connection }: Requester): boolean {
+    // The replies to forwarded requests travel on the stream to a peer. `unread` knows only clients and proxies.
+    const isForwarded = forwarderOf(connection) !== null;
+    const bufferedBytes = isForwarded ? 0 : this.#ports.network.unread(connection);
+    const collectedBytes = this.#units * BYTES_OF_UNIT;
+    return bufferedBytes + collectedBytes > SLOW_READER_FACTOR * this.unreadBytesMax;
+  }
+
   /** Returns the collected replies, and closes the requests that they end. */
   take(): ReadonlyMap<ConnectionId, Reply[]> {
     const replies = this.#byConnection;
@@ -281,6 +302,13 @@ export class Replies {
 
   #fail({ connection, id }: Requester, outcome: number, code: ErrorCode, message: string): Reply {
     return this.#add(connection, failure(id, outcome, code, message));
+  }
+
+  #addWriteResult(to: Requester, operation: WriteOperation, result: WriteResult): void {
+    // The store cannot list the members, because only Raft knows them.
+    const fullResult =
+      result.kind === 'change-member' ? { ...result, members: this.#describeMembers() } : result;
+    this.#addResult(to, operation, fullResult, /* linearizable */ true);
   }
 
   /**
@@ -303,11 +331,6 @@ export class Replies {
     const reply = this.response(to, payload, linearizable);
     reply.pairsOmitted = 'pairsOmitted' in resultToSend ? resultToSend.pairsOmitted : undefined;
     return reply;
-  }
-
-  isSlowReader({ connection }: Requester): boolean {
-    const unread = forwarderOf(connection) === null ? this.#ports.network.unread(connection) : 0;
-    return unread + this.#units * BYTES_OF_UNIT > SLOW_READER_FACTOR * this.unreadBytesMax;
   }
 
   #add(connection: ConnectionId, reply: Reply, servedBy = this.#nodeId): Reply {

@@ -31,15 +31,23 @@ interface PasswordDependencies {
   readonly proposals: Proposals;
 }
 
-interface PasswordRequest {
+/** A login needs a check of its password. A write that sets a password needs its hash. */
+type PasswordTask = { readonly user: string; readonly password: string } & (
+  | { readonly kind: 'login' }
+  | { readonly kind: 'hash'; readonly write: Request }
+);
+
+type PasswordRequest = PasswordTask & {
   readonly origin: Origin;
   readonly address: string;
   readonly certificate: string | undefined;
-  readonly user: string;
-  readonly password: string;
   readonly expiresAt: number;
-  /** The write that sets this password, or null for a login. */
-  readonly write: Request | null;
+};
+
+/** A write whose hash is ready. */
+interface HashedWrite {
+  readonly connection: ConnectionId;
+  readonly request: Request;
 }
 
 interface RunningJob {
@@ -60,6 +68,7 @@ export class PasswordChecks {
   readonly #running = new Map<number, RunningJob>();
   /** The tokens of the logins that are proposed. The log has only their digests. */
   readonly #tokens = new WeakMap<LogIn, string>();
+  /** The finished hashes, for `verifierOf`. The key is the object of the request, so a copy of it finds no hash. */
   readonly #verifiers = new WeakMap<Request, string>();
   #lastJobId = 0;
   #timeoutCheckAt = Infinity;
@@ -83,12 +92,13 @@ export class PasswordChecks {
     else if (!auth.enabled) replies.refused(origin, authDisabled());
     else if (login.user === '')
       this.#refuseLogin(origin, '', request.caller?.address, loginFailed());
-    else this.#enqueue(origin, request, { ...login, write: null }, auth, now);
+    else this.#enqueue(origin, request, login, auth, now);
   }
 
   /** Starts to hash the password of a write. `finishJob` returns the write when the hash is ready. */
   hash(origin: Origin, request: Request, password: string, auth: Auth, now: number): void {
-    this.#enqueue(origin, request, { user: HASH_JOB_USER, password, write: request }, auth, now);
+    const task = { kind: 'hash', user: HASH_JOB_USER, password, write: request } as const;
+    this.#enqueue(origin, request, task, auth, now);
   }
 
   /** Returns the hash of the password in this write, or undefined if the hash is not computed yet. */
@@ -96,30 +106,50 @@ export class PasswordChecks {
     return this.#verifiers.get(request);
   }
 
-  /** Handles a result of bcrypt. Returns the write whose hash is now ready, for the caller to resume, or null. */
-  finishJob(
-    { id, verifier, failure }: PasswordResult,
-    auth: Auth,
-    now: number,
-  ): { connection: ConnectionId; request: Request } | null {
-    const running = this.#running.get(id);
-    if (running === undefined) return null;
-    this.#running.delete(id);
-    const { pending, authRevision, isAnswered } = running;
-    const { origin, user, address, write } = pending;
-    const isWrongPassword = verifier === null && failure === null;
-    this.#queue.done(pending, isWrongPassword, now);
-    if (isAnswered) {
-      if (isWrongPassword) this.#audit(user, address, loginFailed());
-    } else if (failure !== null) {
-      const message = `the thread for passwords has failed (${failure}); send it again.`;
+  /**
+   * Handles a result of bcrypt. Returns the write whose hash is now ready, or null. The caller must resume that write
+   * with the returned request, not with a copy.
+   */
+  finishJob(result: PasswordResult, auth: Auth, now: number): HashedWrite | null {
+    const job = this.#running.get(result.id);
+    if (job === undefined) return null;
+    this.#running.delete(result.id);
+    this.#queue.done(job.pending, isWrongPassword(result), now);
+
+    const write = this.#continueRequest(job, result);
+    this.#schedule(auth, now);
+    return write;
+  }
+
+  /** Rejects the request of a finished job, proposes its login, or returns its write. */
+  #continueRequest(job: RunningJob, result: PasswordResult): HashedWrite | null {
+    const { pending } = job;
+    const { origin, user, address } = pending;
+
+    if (job.isAnswered) {
+      // The client gets no second answer, but the audit log must still show a wrong guess.
+      if (isWrongPassword(result)) this.#audit(user, address, loginFailed());
+      return null;
+    }
+
+    if (result.failure !== null) {
+      const message = `the thread for passwords has failed (${result.failure}); send it again.`;
       this.#dependencies.replies.notDone(origin, 'overloaded', message);
-    } else if (verifier === null) this.#refuseLogin(origin, user, address, loginFailed());
-    else if (write === null) this.#proposeLogin(pending, authRevision);
-    else this.#verifiers.set(write, verifier);
-    this.#startJobs(auth, now);
-    if (write === null || !this.#verifiers.has(write)) return null;
-    return { connection: origin.connection, request: write };
+      return null;
+    }
+
+    if (result.verifier === null) {
+      this.#refuseLogin(origin, user, address, loginFailed());
+      return null;
+    }
+
+    if (pending.kind === 'login') {
+      this.#proposeLogin(pending, job.authRevision);
+      return null;
+    }
+
+    this.#verifiers.set(pending.write, result.verifier);
+    return { connection: origin.connection, request: pending.write };
   }
 
   /** Answers a login whose entry is applied, with the token or a refusal. */
@@ -148,7 +178,7 @@ export class PasswordChecks {
         replies.notDone(origin, 'timeout', message);
       }
     }
-    this.#startJobs(auth, now);
+    this.#schedule(auth, now);
   }
 
   /** Drops the waiting requests of a closed connection. */
@@ -165,13 +195,7 @@ export class PasswordChecks {
     return all.map(({ origin }) => origin);
   }
 
-  #enqueue(
-    origin: Origin,
-    request: Request,
-    job: Pick<PasswordRequest, 'user' | 'password' | 'write'>,
-    auth: Auth,
-    now: number,
-  ): void {
+  #enqueue(origin: Origin, request: Request, task: PasswordTask, auth: Auth, now: number): void {
     const { ports, replies, config } = this.#dependencies;
     if (ports.passwords === undefined) {
       const message =
@@ -179,34 +203,43 @@ export class PasswordChecks {
       replies.refused(origin, { code: 'invalid', message });
       return;
     }
+
     const { address = '', certificate } = request.caller ?? {};
     const expiresAt = now + effectiveTimeoutMs(request, config.readTimeoutMs);
-    const rejected = this.#queue.add({ ...job, origin, address, certificate, expiresAt });
+    const rejected = this.#queue.add({ ...task, origin, address, certificate, expiresAt });
     if (rejected !== null) {
       const message = 'too many passwords wait for their check; send it again in a moment.';
       replies.notDone(rejected.origin, 'overloaded', message);
     }
+
     // A full queue rejects either this request or an older request. In the first case there is no new job to start.
-    if (rejected?.origin !== origin) this.#startJobs(auth, now);
+    if (rejected?.origin !== origin) this.#schedule(auth, now);
+  }
+
+  /** Starts the jobs that may run now, and sets the deadline for the requests that still wait. */
+  #schedule(auth: Auth, now: number): void {
+    this.#startJobs(auth, now);
+
+    const { size, resumeAt } = this.#queue;
+    this.#timeoutCheckAt =
+      size === 0 ? Infinity : Math.min(this.#timeoutCheckAt, now + TIMEOUT_CHECK_MS);
+    this.#deadline = Math.min(this.#timeoutCheckAt, resumeAt);
   }
 
   #startJobs(auth: Auth, now: number): void {
     const queue = this.#queue;
     for (let pending = queue.next(now); pending !== null; pending = queue.next(now)) {
-      const { user, password, write } = pending;
+      const { kind, user, password } = pending;
       const id = ++this.#lastJobId;
       this.#running.set(id, { pending, authRevision: auth.tables.revision, isAnswered: false });
       // An unknown user gets an empty verifier. That check fails as slowly as any other, so it reveals no user names.
       const verifier = auth.tables.users.get(user)?.verifier ?? '';
       this.#dependencies.ports.passwords?.submit(
-        write === null
+        kind === 'login'
           ? { kind: 'check', id, password, verifier, failureCost: auth.highestCost }
           : { kind: 'hash', id, password },
       );
     }
-    this.#timeoutCheckAt =
-      queue.size === 0 ? Infinity : Math.min(this.#timeoutCheckAt, now + TIMEOUT_CHECK_MS);
-    this.#deadline = Math.min(this.#timeoutCheckAt, queue.resumeAt);
   }
 
   #proposeLogin({ origin, user, address }: PasswordRequest, authRevision: number): void {
@@ -258,4 +291,9 @@ export class PasswordChecks {
     this.#queue.checkAtRest();
     checkEqual('each job for a password ends', this.#running.size, 0);
   }
+}
+
+/** A failed job has no verifier either, but says nothing about the password. */
+function isWrongPassword({ verifier, failure }: PasswordResult): boolean {
+  return verifier === null && failure === null;
 }

@@ -27,6 +27,14 @@ export interface WaitingRead {
   readonly credit: number;
 }
 
+/**
+ * Whether flow control allows another message of a long range or a watch. `read.credit` is the initial credit, and
+ * `credit` what remains.
+ */
+export function hasCredit(open: { readonly read: WaitingRead; readonly credit: number }): boolean {
+  return open.read.credit === 0 || open.credit > 0;
+}
+
 /** Reads that share one ReadIndex request, and the earliest of their timeouts. */
 interface Batch {
   reads: WaitingRead[];
@@ -35,7 +43,11 @@ interface Batch {
 
 interface ConfirmedBatch extends Batch {
   readonly index: number;
-  /** How many reads at the start of `reads` were already handled by `next`. */
+  /**
+   * How many reads at the start of `reads` were already returned by `next`. They stay in the array, so that `next` need
+   * not shift it for each read. So call `#dropTakenReads` before any change to `reads`. Otherwise `expire`, for
+   * example, would return a read that has its answer already.
+   */
   takenCount: number;
 }
 
@@ -116,16 +128,23 @@ export class PendingReads {
   next(appliedIndex: number, revision: number): WaitingRead | null {
     const { first } = this.#byRevision;
     if (first !== undefined && first.key <= revision) return this.#takeRevisionWaiter(first.item);
-    for (let batchIndex = 0; batchIndex < this.#confirmed.length;) {
+
+    let batchIndex = 0;
+    while (batchIndex < this.#confirmed.length) {
       const batch = this.#confirmed[batchIndex] as ConfirmedBatch;
-      if (!this.#rules.mayAnswerRead(batch.index, appliedIndex)) batchIndex++;
-      else {
-        const read = batch.reads[batch.takenCount++];
-        if (batch.takenCount >= batch.reads.length) this.#confirmed.splice(batchIndex, 1);
-        if (read === undefined) continue;
-        this.#size -= 1;
-        return read;
+      if (!this.#rules.mayAnswerRead(batch.index, appliedIndex)) {
+        batchIndex += 1;
+        continue;
       }
+
+      const read = batch.reads[batch.takenCount];
+      batch.takenCount += 1;
+      if (batch.takenCount >= batch.reads.length) this.#confirmed.splice(batchIndex, 1);
+      // `expire` or `forget` may have emptied the batch.
+      if (read === undefined) continue;
+
+      this.#size -= 1;
+      return read;
     }
     return null;
   }
@@ -137,26 +156,25 @@ export class PendingReads {
   endTurn(address: string | undefined): void {
     const isOther = ({ caller }: WaitingRead): boolean => caller.address !== address;
     if (!this.#confirmed.some(({ reads }) => reads.some(isOther))) return;
-    this.#trimBatches();
-    this.#confirmed = [true, false].flatMap((ofOthers) =>
-      this.#confirmed
-        .map((batch) => ({
-          ...batch,
-          reads: batch.reads.filter((read) => isOther(read) === ofOthers),
-        }))
-        .filter(({ reads }) => reads.length > 0),
-    );
+
+    this.#dropTakenReads();
+    const ofOthers = filterBatches(this.#confirmed, isOther);
+    const ofAddress = filterBatches(this.#confirmed, (read) => !isOther(read));
+    this.#confirmed = [...ofOthers, ...ofAddress];
   }
 
   /** Removes and returns the reads that have timed out, or all if `now` is Infinity. */
   expire(now: number): WaitingRead[] {
     const expired: WaitingRead[] = [];
-    for (const batch of this.#trimBatches()) {
+
+    this.#dropTakenReads();
+    for (const batch of this.#listBatches()) {
       if (batch.dueAt > now) continue;
       for (const read of this.#takeFromBatch(batch, ({ dueAt }) => dueAt <= now))
         expired.push(read);
       batch.dueAt = batch.reads.reduce((least, { dueAt }) => Math.min(least, dueAt), Infinity);
     }
+
     for (let { first } = this.#byTimeout; first !== undefined && first.key <= now;) {
       expired.push(this.#takeRevisionWaiter(first.item));
       first = this.#byTimeout.first;
@@ -175,16 +193,21 @@ export class PendingReads {
   forget(connection: ConnectionId): void {
     for (const id of this.#revisionWaiters.get(connection)?.keys() ?? [])
       this.cancel(connection, id);
-    for (const batch of this.#trimBatches())
+
+    this.#dropTakenReads();
+    for (const batch of this.#listBatches())
       this.#takeFromBatch(batch, (read) => read.connection === connection);
   }
 
-  /** Drops the reads that `next` has taken from the confirmed batches, and returns all batches. */
-  #trimBatches(): Batch[] {
+  /** Drops the reads that `next` has returned from the confirmed batches. See `takenCount`. */
+  #dropTakenReads(): void {
     for (const batch of this.#confirmed) {
       if (batch.takenCount > 0) batch.reads = batch.reads.slice(batch.takenCount);
       batch.takenCount = 0;
     }
+  }
+
+  #listBatches(): Batch[] {
     return [this.#openBatch, ...this.#unconfirmed.values(), ...this.#confirmed];
   }
 
@@ -221,7 +244,7 @@ export class PendingReads {
 
   checkInvariants(): void {
     checkEqual('the pending reads are counted', this.#size, this.listRequests().length);
-    for (const batch of [this.#openBatch, ...this.#unconfirmed.values(), ...this.#confirmed])
+    for (const batch of this.#listBatches())
       for (const { dueAt } of batch.reads)
         check('a batch expires no later than its reads', batch.dueAt <= dueAt);
 
@@ -252,7 +275,12 @@ function emptyBatch(): Batch {
   return { reads: [], dueAt: Infinity };
 }
 
-/** Whether flow control allows another message. `read.credit` is the initial credit, and `credit` what remains. */
-export function hasCredit(open: { readonly read: WaitingRead; readonly credit: number }): boolean {
-  return open.read.credit === 0 || open.credit > 0;
+/** Returns copies of the batches with only the matching reads. A batch without such a read is left out. */
+function filterBatches(
+  batches: readonly ConfirmedBatch[],
+  matches: (read: WaitingRead) => boolean,
+): ConfirmedBatch[] {
+  return batches
+    .map((batch) => ({ ...batch, reads: batch.reads.filter(matches) }))
+    .filter(({ reads }) => reads.length > 0);
 }

@@ -27,6 +27,12 @@ import { hasCredit } from '../reads/pending-reads.js';
 
 /** An idle watch gets its new position at this interval, so that another node can still resume the watch. */
 export const PROGRESS_EVERY_MS = 5_000;
+/**
+ * A watch is blocked when its send buffer is more than full, and continues only when the buffer is half empty. With a
+ * single limit, the next message could block the watch again.
+ */
+const BLOCK_ABOVE_USAGE = 1;
+const UNBLOCK_AT_USAGE = 1 / 2;
 const BLOCKED_RETRY_MS = 20;
 /** The work of one event, in units: about half a millisecond. A message has at most about 128 KiB, or one change. */
 const READ_UNITS = 500;
@@ -101,38 +107,36 @@ export class Watches {
     return Math.min(this.#progressAt, sendAt ?? Infinity, this.#retryAt ?? Infinity);
   }
 
-  /** Begins or resumes the watch, and returns its first message. */
+  /**
+   * Begins or resumes the watch, and returns its first message.
+   *
+   * A compaction affects a new watch as in etcd, but a resumed watch must not notice the failover:
+   * 1. A watch has received revision 10, and its node fails.
+   * 2. The cluster writes revisions 11 and 12, and compacts at 12.
+   * 3. The watch resumes here at 11. It gets both revisions in full, because this node still holds them (`hold`).
+   * 4. A new watch from 11 ends as compacted. A new watch from 12 gets that revision without the previous values.
+   */
   add(read: WatchRead, store: Store, now: number): WatchMessage {
     const { revision, compactedRevision } = store;
-    const { operation, connection, id, credit } = read;
-    const { from, isResumed } = operation;
+    const { from, isResumed } = read.operation;
     const start = from ?? startOf(revision + 1);
     const next = isResumed ? this.#rules.resumesWatchAt(start) : start;
+
+    // The live feed stands still while there are no watches, so the first watch needs a new one.
     if (this.#size === 0) {
       this.#liveFeed = new WatchFeed(startOf(revision + 1), this.#rules);
       this.#progressAt = now + PROGRESS_EVERY_MS;
     }
-    const compactedStart = !isResumed && next.revision === compactedRevision ? next.revision : null;
-    const watch: OpenWatch = {
-      read,
-      name: topicName(read, compactedStart),
-      compactedStart,
-      // The credit is the number of messages that the client allows. The first message takes one.
-      credit: credit - 1,
-      // A resumed watch gets a new position soon. Otherwise repeated failovers would leave the watch with its old
-      // position.
-      owesProgress: isResumed,
-      sentRevision: next.revision - 1,
-      state: { kind: 'behind', next },
-    };
-    const open = this.#open.get(connection) ?? new Map<number, OpenWatch>();
-    this.#open.set(connection, open.set(id, watch));
-    this.#size += 1;
-    const oldest = isResumed ? store.history.oldestHeldChange : compactedRevision;
-    if (next.revision < oldest) this.#wait(watch, 'compacted', next);
+
+    const watch = createWatch(read, next, compactedRevision);
+    this.#register(watch);
+
+    const oldestAllowed = isResumed ? store.history.oldestHeldChange : compactedRevision;
+    if (next.revision < oldestAllowed) this.#wait(watch, 'compacted', next);
     else this.#assignToFeed(watch, next);
     this.#work = 'due';
-    const message = createMessage([read], operation, [], next);
+
+    const message = createMessage([read], read.operation, [], next);
     return isResumed ? message : { ...message, newestRevision: revision };
   }
 
@@ -177,24 +181,29 @@ export class Watches {
   /** Returns the messages that are due, up to the limit for one event. */
   next(store: Store, now: number): WatchMessage[] {
     if (this.#size === 0) return [];
+
+    // Unblocked watches join a feed before it moves on. The catch-up feed then reads towards the live feed's position.
     this.#retryBlocked(now);
     this.#advanceLiveFeed(store, now);
     this.#advanceCatchUpFeed(store);
+
+    // Only the messages of the live feed decide whether it gathers the next changes.
     const trySend = (watch: OpenWatch, next: HistoryPosition): boolean =>
-      this.#tryTakeCredit(watch, next, now);
+      this.#takeCreditOrWait(watch, next, now);
     const messages = this.#liveFeed.takeMessages(MESSAGES_PER_EVENT, trySend);
     this.#gatherAfter(messages, now);
+
+    // A progress notification has the live feed's position, so it must follow the changes before that position.
     if (this.#progressRequests.size > 0) messages.push(...this.#answerProgressRequests());
+
     if (this.#catchUpFeed !== null)
       messages.push(...this.#catchUpFeed.takeMessages(MESSAGES_PER_EVENT, trySend));
+
     const oldest = store.compactedRevision;
-    for (const { read } of this.#waiting.compacted.keys()) {
+    for (const { read } of this.#waiting.compacted.keys())
       messages.push(createMessage([read], read.operation, [], startOf(oldest), oldest));
-    }
-    for (const { reads, position } of messages) {
-      // A message without a position is the last one of its watches.
-      if (position === null) for (const { connection, id } of reads) this.cancel(connection, id);
-    }
+
+    this.#removeEnded(messages);
     this.#work = this.#findWork(store);
     return messages;
   }
@@ -212,6 +221,21 @@ export class Watches {
 
   listRequests(): WatchRead[] {
     return [...this.#open.values()].flatMap((open) => [...open.values()].map(({ read }) => read));
+  }
+
+  #register(watch: OpenWatch): void {
+    const { connection, id } = watch.read;
+    const open = this.#open.get(connection) ?? new Map<number, OpenWatch>();
+    open.set(id, watch);
+    this.#open.set(connection, open);
+    this.#size += 1;
+  }
+
+  /** A message without a position is the last one of its watches. */
+  #removeEnded(messages: readonly WatchMessage[]): void {
+    for (const { reads, position } of messages) {
+      if (position === null) for (const { connection, id } of reads) this.cancel(connection, id);
+    }
   }
 
   #findWork({ revision }: Store): Work {
@@ -286,23 +310,31 @@ export class Watches {
   }
 
   /**
-   * Takes one credit if the watch can get a message now. Otherwise `grant` or `#retryBlocked` serves the watch from
-   * `next`.
+   * Takes one credit and returns true if the watch can get a message now. Otherwise the watch leaves its feed, and
+   * waits until `grant` or `#retryBlocked` serves it from `next`.
    */
-  #tryTakeCredit(watch: OpenWatch, next: HistoryPosition, now: number): boolean {
-    if (!hasCredit(watch)) this.#wait(watch, 'noCredit', next);
-    else if (this.#bufferUsage(watch.read.connection) > 1) {
+  #takeCreditOrWait(watch: OpenWatch, next: HistoryPosition, now: number): boolean {
+    if (!hasCredit(watch)) {
+      this.#wait(watch, 'noCredit', next);
+      return false;
+    }
+
+    if (this.#bufferUsage(watch.read.connection) > BLOCK_ABOVE_USAGE) {
       this.#wait(watch, 'blocked', next);
       this.#retryAt ??= now + BLOCKED_RETRY_MS;
-    } else watch.credit -= 1;
-    return watch.state.kind === 'served';
+      return false;
+    }
+
+    watch.credit -= 1;
+    return true;
   }
 
   #retryBlocked(now: number): void {
     if (this.#retryAt === null || now < this.#retryAt) return;
     const { blocked } = this.#waiting;
     for (const [watch, next] of blocked) {
-      if (this.#bufferUsage(watch.read.connection) <= 1 / 2) this.#assignToFeed(watch, next);
+      if (this.#bufferUsage(watch.read.connection) <= UNBLOCK_AT_USAGE)
+        this.#assignToFeed(watch, next);
     }
     this.#retryAt = blocked.size > 0 ? now + BLOCKED_RETRY_MS : null;
   }
@@ -382,4 +414,23 @@ export class Watches {
     check('the watches have all their changes', this.#size === 0 || this.#work === 'none');
     checkEqual('no watch stays blocked', this.#waiting.blocked.size, 0);
   }
+}
+
+/** Returns a watch that begins at `next`, and that no feed serves yet. */
+function createWatch(read: WatchRead, next: HistoryPosition, compactedRevision: number): OpenWatch {
+  const { credit } = read;
+  const { isResumed } = read.operation;
+  const compactedStart = !isResumed && next.revision === compactedRevision ? next.revision : null;
+  return {
+    read,
+    name: topicName(read, compactedStart),
+    compactedStart,
+    // The credit is the number of messages that the client allows. The first message takes one.
+    credit: credit - 1,
+    // A resumed watch gets a new position soon. Otherwise repeated failovers would leave the watch with its old
+    // position.
+    owesProgress: isResumed,
+    sentRevision: next.revision - 1,
+    state: { kind: 'behind', next },
+  };
 }

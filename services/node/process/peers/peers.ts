@@ -5,6 +5,12 @@
  * Each stream begins with a greeting, in which a node names its cluster, its data directory and its release. No
  * messages are exchanged with a peer whose data directory the replica rejects (`node/members.ts`), or with a peer that
  * is refused because it is not a member (`node/removal.ts`).
+ *
+ * An outgoing stream is called a link. `connect` keeps links to the known peers, usually the members. But a node that
+ * was away may not know its leader as a member yet, and must still answer it. So an unknown peer gets a temporary link:
+ * 1. `#receive` opens the link when the peer sends a message.
+ * 2. The next `connect` closes it. That happens when the members change, or when the stream from a linked peer ends.
+ * 3. If the peer still sends, its next message opens the link again.
  */
 import { isMember, nodeId, type NodeId, allMembers } from '#core/raft/index.js';
 import type { NodeState } from '#core/envelope/frames.js';
@@ -25,6 +31,7 @@ import {
   type HostNames,
   PeerLink,
   type PeerLinkEvents,
+  type PeerLoss,
   type PeerServerHandler,
   servePeers,
   logRejections,
@@ -37,6 +44,7 @@ import {
 import type { Log } from '#runtime/telemetry/index.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';
 import type { PeerMessage, ReplicaEvent } from '../../ports.js';
+import type { PeerRefusal } from '../../removal.js';
 import type { Replica } from '../../replica.js';
 import { replicationLimits } from '../../replica-config.js';
 import { PeerTraffic } from '../../status/peer-traffic.js';
@@ -71,15 +79,20 @@ export class Peers {
   readonly #config: PeersConfig;
   readonly #dependencies: PeersDependencies;
   readonly #replica: Replica;
-  /** The outgoing streams, by peer. */
-  readonly #links = new Map<number, PeerLink>();
-  /** The last greeting of each peer. */
-  readonly #greetings = new Map<NodeId, PeerGreeting>();
   /** The address of this node in the setting NODES, or empty if it is not listed. */
   readonly #ownAddress: string;
-  readonly #closeIncomingStream: (peer: number) => void;
+
+  // The state of the peers, by node id. Each part has its own lifetime.
+  /** The outgoing streams. A link reconnects by itself, so it stays here while its peer is down. */
+  readonly #links = new Map<number, PeerLink>();
+  /** The peers whose stream to this node is open. */
   readonly #incomingPeers = new Set<number>();
+  /** The last greeting of each peer, from either stream. It is kept after the streams end. */
+  readonly #greetings = new Map<number, PeerGreeting>();
+  /** The counters of each peer. They are created at their first use, and deleted with the link. */
   readonly #traffic = new Map<number, PeerTraffic>();
+
+  readonly #closeIncomingStream: (peer: number) => void;
   readonly #connectionWatch: ConnectionWatch;
   readonly #stopRemovalChecks = startPolling(REMOVAL_CHECK_MS, () => this.#enforceRemovals());
   #isClosed = false;
@@ -95,30 +108,17 @@ export class Peers {
     this.#replica = replica;
     const own = config.nodes.find(({ id }) => id === config.nodeId);
     this.#ownAddress = own === undefined ? '' : formatNodeAddress(own);
+
     const { identity, names, event, log } = dependencies;
     this.#connectionWatch = new ConnectionWatch(() => this.#findMissingConnections(), names, log);
+
     const handler: PeerServerHandler = {
       greeting: () => this.#createGreeting(NO_ADDRESSEE),
       refusal: (greeting) => replica.peerPolicy.checkGreeting(nodeId(greeting.nodeId), greeting),
-      opened: (greeting) => {
-        this.#incomingPeers.add(greeting.nodeId);
-        this.trafficOf(greeting.nodeId).cancelTiming();
-        this.#receiveGreeting(greeting);
-        this.#links.get(greeting.nodeId)?.reconnectNow();
-      },
+      opened: (greeting) => this.#onIncomingOpened(greeting),
       messages: (from, messages, bytes) => this.#receive(nodeId(from), messages, bytes),
       receiving: (from) => event({ type: 'peer-receiving', peer: nodeId(from) }),
-      closed: (from) => {
-        this.#incomingPeers.delete(from);
-        this.trafficOf(from).cancelTiming();
-        log('debug', 'peer-stream-closed', {
-          message: `the stream from ${this.#nameOf(from)} is closed`,
-          peer: this.#nameOf(from),
-        });
-        event({ type: 'peer-broken', peer: nodeId(from) });
-        // `connect` also closes the outgoing link if this peer is not a member.
-        if (this.#links.has(from) && !this.#isClosed) this.connect();
-      },
+      closed: (from) => this.#onIncomingClosed(from),
       refused: logRejections(log, 'peer-refused'),
     };
     const certified = { certifiedNode: (peer: string) => server.certifiedNode(peer) };
@@ -126,8 +126,8 @@ export class Peers {
   }
 
   /**
-   * Connects to the other members. Call it again when the members change. A node that is not a member also connects to
-   * the nodes in NODES, so that those nodes learn its address.
+   * Connects to the other members, and closes the temporary links. Call it again when the members change. A node that
+   * is not a member also connects to the nodes in NODES, so that those nodes learn its address.
    */
   connect(): void {
     const members = allMembers(this.#replica.raft.membership).map(Number);
@@ -135,12 +135,14 @@ export class Peers {
     const configured = members.includes(self) ? [] : nodes.map(({ id }) => id);
     const wanted = new Set([...members, ...configured]);
     wanted.delete(self);
+
     for (const [id, link] of this.#links) {
       if (wanted.has(id)) continue;
       link.close();
       this.#links.delete(id);
       this.#traffic.delete(id);
     }
+
     for (const id of wanted) if (!this.#links.has(id)) this.#links.set(id, this.#openLink(id));
   }
 
@@ -169,7 +171,7 @@ export class Peers {
 
   /** Returns why this node rejects the peer, or null if the peer is accepted. */
   checkPeer(peer: number): string | null {
-    const greeting = this.#greetings.get(nodeId(peer));
+    const greeting = this.#greetings.get(peer);
     return greeting === undefined
       ? null
       : this.#replica.peerPolicy.checkDirectory(nodeId(peer), greeting);
@@ -206,7 +208,7 @@ export class Peers {
 
   #addressesOf(peer: number): Omit<NodeAddress, 'id'>[] {
     const known = this.#replica.addressesOf(nodeId(peer));
-    const greetingAddress = this.#greetings.get(nodeId(peer))?.address ?? '';
+    const greetingAddress = this.#greetings.get(peer)?.address ?? '';
     return (known.length > 0 ? known : [greetingAddress]).flatMap(
       (text) => parseNodeAddress(text) ?? [],
     );
@@ -236,60 +238,45 @@ export class Peers {
 
   /** Returns the name of a peer, or its address if the name is not known yet. */
   #nameOf(node: number): string {
-    const name = this.#replica.nameOf(node) ?? this.#greetings.get(nodeId(node))?.name;
+    const name = this.#replica.nameOf(node) ?? this.#greetings.get(node)?.name;
     return name || `the node at ${this.#replica.addressesOf(nodeId(node)).join(' or ')}`;
   }
 
+  #onIncomingOpened(greeting: PeerGreeting): void {
+    const peer = greeting.nodeId;
+    this.#incomingPeers.add(peer);
+    this.trafficOf(peer).cancelTiming();
+    this.#receiveGreeting(greeting);
+    this.#links.get(peer)?.reconnectNow();
+  }
+
+  #onIncomingClosed(peer: number): void {
+    const { event, log } = this.#dependencies;
+    this.#incomingPeers.delete(peer);
+    this.trafficOf(peer).cancelTiming();
+
+    const name = this.#nameOf(peer);
+    log('debug', 'peer-stream-closed', {
+      message: `the stream from ${name} is closed`,
+      peer: name,
+    });
+
+    event({ type: 'peer-broken', peer: nodeId(peer) });
+    // `connect` closes the link to this peer if the link is temporary.
+    if (this.#links.has(peer) && !this.#isClosed) this.connect();
+  }
+
   #openLink(peer: number): PeerLink {
-    const { event, log, identity, names } = this.#dependencies;
+    const { identity, names } = this.#dependencies;
     let wasLost = false;
     const events: PeerLinkEvents = {
-      connected: (greeting) => {
-        const of = describeRelease(greeting);
-        event({ type: 'peer-admission', peer: nodeId(peer), refusal: null });
-        const { name, address, nodeList: theirs } = greeting;
-        log(wasLost ? 'info' : 'debug', 'connected-to-peer', {
-          message: `is connected to ${name} (${of})`,
-          peer: name,
-          address,
-        });
-        const ours = this.#config.nodeList;
-        const isConflict = listsConflict(parseNodeList(theirs) ?? [], this.#config.nodes);
-        if (theirs !== ours) {
-          log(isConflict ? 'warn' : 'debug', 'nodes-differs', {
-            message: `NODES differs: ${ours} here, but ${theirs} on ${name}`,
-            peer: name,
-            theirs,
-            ours,
-          });
-        }
-        this.#receiveGreeting(greeting);
-      },
+      connected: (greeting) => this.#onLinkConnected(peer, greeting, wasLost),
       sent: (bytes) => (this.trafficOf(peer).sentBytes += bytes),
-      lost: ({ redialRefused, newIncarnation, message }) => {
-        this.trafficOf(peer).cancelTiming();
+      lost: (loss) => {
         wasLost = true;
-        // The peer's process has ended if its port refuses connections, or a new process (incarnation) answers.
-        const hasEnded = redialRefused || newIncarnation;
-        const ending = newIncarnation ? 'it has restarted' : 'it no longer listens';
-        const name = this.#nameOf(peer);
-        log('info', 'lost-peer', {
-          message: `has lost the connection to ${name}: ${hasEnded ? ending : message}`,
-          peer: name,
-          hasEnded,
-        });
-        event({ type: 'peer-broken', peer: nodeId(peer) });
-        if (hasEnded) event({ type: 'peer-lost', peer: nodeId(peer) });
+        this.#onLinkLost(peer, loss);
       },
-      refused: (message, isRemoval) => {
-        const name = this.#nameOf(peer);
-        log('warn', 'refused-by-peer', {
-          message: `is refused by ${name}: ${message}`,
-          peer: name,
-          detail: message,
-        });
-        event({ type: 'peer-admission', peer: nodeId(peer), refusal: { message, isRemoval } });
-      },
+      refused: (message, isRemoval) => this.#onLinkRefused(peer, { message, isRemoval }),
     };
     return new PeerLink(
       () => this.#addressesOf(peer).map(({ host, peerPort }) => endpointText(host, peerPort)),
@@ -297,6 +284,65 @@ export class Peers {
       events,
       { identity, names, pendingBytesMax: replicationLimits(this.#config).linkBytes },
     );
+  }
+
+  #onLinkConnected(peer: number, greeting: PeerGreeting, wasLost: boolean): void {
+    const { event, log } = this.#dependencies;
+    event({ type: 'peer-admission', peer: nodeId(peer), refusal: null });
+
+    const { name, address } = greeting;
+    log(wasLost ? 'info' : 'debug', 'connected-to-peer', {
+      message: `is connected to ${name} (${describeRelease(greeting)})`,
+      peer: name,
+      address,
+    });
+    this.#logIfNodesDiffer(greeting);
+
+    this.#receiveGreeting(greeting);
+  }
+
+  #onLinkLost(peer: number, { redialRefused, newIncarnation, message }: PeerLoss): void {
+    const { event, log } = this.#dependencies;
+    this.trafficOf(peer).cancelTiming();
+    // The peer's process has ended if its port refuses connections, or a new process (incarnation) answers.
+    const hasEnded = redialRefused || newIncarnation;
+
+    const name = this.#nameOf(peer);
+    const ending = newIncarnation ? 'it has restarted' : 'it no longer listens';
+    log('info', 'lost-peer', {
+      message: `has lost the connection to ${name}: ${hasEnded ? ending : message}`,
+      peer: name,
+      hasEnded,
+    });
+
+    event({ type: 'peer-broken', peer: nodeId(peer) });
+    if (hasEnded) event({ type: 'peer-lost', peer: nodeId(peer) });
+  }
+
+  #onLinkRefused(peer: number, refusal: PeerRefusal): void {
+    const { event, log } = this.#dependencies;
+    const name = this.#nameOf(peer);
+    log('warn', 'refused-by-peer', {
+      message: `is refused by ${name}: ${refusal.message}`,
+      peer: name,
+      detail: refusal.message,
+    });
+
+    event({ type: 'peer-admission', peer: nodeId(peer), refusal });
+  }
+
+  /** Compares the peer's setting NODES with that of this node. */
+  #logIfNodesDiffer({ name, nodeList: theirs }: PeerGreeting): void {
+    const ours = this.#config.nodeList;
+    if (theirs === ours) return;
+
+    const isConflict = listsConflict(parseNodeList(theirs) ?? [], this.#config.nodes);
+    this.#dependencies.log(isConflict ? 'warn' : 'debug', 'nodes-differs', {
+      message: `NODES differs: ${ours} here, but ${theirs} on ${name}`,
+      peer: name,
+      theirs,
+      ours,
+    });
   }
 
   #createGreeting(toNodeId: number): PeerGreeting {
@@ -339,8 +385,9 @@ export class Peers {
   /** Drops the whole batch if one message is malformed. Raft repeats important messages. */
   #receive(from: NodeId, batch: readonly PeerFrame[], bytes: number): void {
     if (this.#isRejected(from)) return;
-    // A node that was away may not know its leader as a member yet, and must still answer that leader.
+    // This is a temporary link: see the top of this file.
     if (!this.#links.has(from) && !this.#isClosed) this.#links.set(from, this.#openLink(from));
+
     let messages: PeerMessage[];
     try {
       messages = batch.map(fromWire);
@@ -349,6 +396,7 @@ export class Peers {
       logMalformed(this.#greetings.get(from)?.address ?? '', String(error));
       return;
     }
+
     const traffic = this.trafficOf(from);
     traffic.receivedBytes += bytes;
     for (const message of messages) traffic.received(message, clock);

@@ -20,7 +20,8 @@ import {
   type Vote,
 } from '../raft/index.js';
 import { NO_READER, type SnapshotContents } from './snapshot/snapshot-file.js';
-import { Snapshots, type SnapshotSource, type Marker } from './snapshot/snapshots.js';
+import { Snapshots } from './snapshot/snapshots.js';
+import type { Marker, SnapshotSource } from './snapshot/snapshot-writer.js';
 import { hex } from './crc32.js';
 import { encodeIdentity, encodeVote } from './metadata-files.js';
 import { forget, initialise, replaceIdentity } from './recovery/initialise.js';

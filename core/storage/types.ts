@@ -179,7 +179,7 @@ export interface Refusal {
 export type StorageEvent =
   | { readonly type: 'vote-durable'; readonly vote: Vote }
   | { readonly type: 'log-durable'; readonly last: LogPosition }
-  /** This node's own snapshot is durable, and the snapshots that it replaces are removed. */
+  /** This node's own snapshot is durable. The snapshots that it replaces are usually removed by now. */
   | { readonly type: 'snapshot-saved'; readonly snapshot: SnapshotMeta }
   /** A snapshot that is being received is written up to `offset`, where the leader must continue. */
   | { readonly type: 'snapshot-stored'; readonly index: LogIndex; readonly offset: number }

@@ -1,7 +1,7 @@
 /**
  * The header of a snapshot file, and the reader that verifies such a file. The header has what Raft needs to continue
- * after the snapshot. `Snapshots` writes the header. Recovery and `SnapshotReceiver` read it. `line-file.ts` defines
- * the rest of the file.
+ * after the snapshot. `SnapshotWriter` writes the header. Recovery and `SnapshotReceiver` read it. `line-file.ts`
+ * defines the rest of the file.
  */
 import { logIndex, term, type SnapshotMeta, type Membership } from '../../raft/index.js';
 import { hex } from '../crc32.js';

@@ -1,51 +1,24 @@
 /**
- * Manages the snapshot files of a node, for `Storage`: it writes new snapshots, reads snapshots for followers, and
- * removes replaced files. A new snapshot is written in slices to a temporary file, which is then renamed. The snapshot
- * is reported as saved after the removal of the files that it replaces. Only one snapshot is written at a time.
+ * Manages the snapshot files of a node, for `Storage`: it knows the newest snapshot, reads snapshots for followers, and
+ * removes replaced files that no follower needs. A `SnapshotWriter` writes each new snapshot, one snapshot at a time.
+ * The snapshot is reported as saved after its rename, and after the removal of the files that it replaces.
  */
 import type { SnapshotMeta, LogIndex } from '../../raft/index.js';
-import { encodeSnapshotHeader, type SnapshotContents } from './snapshot-file.js';
-import { LineFileWriter } from './line-file.js';
+import type { SnapshotContents } from './snapshot-file.js';
+import {
+  SnapshotWriter,
+  type Marker,
+  type SnapshotSource,
+  type WritePhase,
+} from './snapshot-writer.js';
 import type { ChainPosition } from '../log/log-state.js';
-import { snapshotPath, SNAPSHOTS, UNFINISHED } from '../paths.js';
+import { snapshotPath, SNAPSHOTS } from '../paths.js';
 import type { DiskRequests } from '../disk/requests.js';
 import type { StorageRules } from '../rules.js';
 import type { DiskOperation, Owner, SnapshotHash } from '../types.js';
-import { writePart, finishFile, syncDirectory, syncOnTheWay } from '../disk/file-operations.js';
-import { concatenate } from '../../collections/concatenate.js';
-import { check, checkEqual, sumOf } from '../../invariants/checks.js';
+import { syncDirectory } from '../disk/file-operations.js';
+import { check, checkEqual } from '../../invariants/checks.js';
 
-/**
- * A marker is the log entry at which every node takes a snapshot. This type has the marker's position, and the
- * membership there.
- */
-export type Marker = Omit<SnapshotMeta, 'size'>;
-
-/** Provides the state at the marker, as lines without line feeds. */
-export interface SnapshotSource {
-  /** Returns up to `linesMax` lines, and stops once they have `charsMax` characters. Returns null at the end. */
-  next(linesMax: number, charsMax: number): readonly string[] | null;
-  close(): void;
-}
-
-interface SnapshotInProgress {
-  readonly marker: Marker;
-  readonly source: SnapshotSource;
-  readonly encoder: LineFileWriter;
-  /** The parts of the file that are not submitted to the disk yet. */
-  pendingParts: Uint8Array[];
-  pendingBytes: number;
-  submittedBytes: number;
-  isDiskBusy: boolean;
-  /** True if the source has no more lines and is closed, so that `pendingParts` has the end of the file. */
-  isSourceDone: boolean;
-}
-
-/** A write is submitted when this number of bytes is collected. */
-const WRITE_BYTES = 256 * 1024;
-/** The limits for the lines that are encoded at once. */
-const BATCH_LINES_MAX = 128;
-const BATCH_CHARS_MAX = 64 * 1024;
 /** A replaced snapshot is kept for this time after it was last read, so that a transfer can finish. */
 const KEEP_AFTER_READ_MS = 10_000;
 
@@ -53,16 +26,16 @@ export class Snapshots {
   readonly #requests: DiskRequests;
   readonly #rules: StorageRules;
   readonly #owner: Owner;
-  /** The index and the checksum of the newest complete snapshot, or null if there is none. */
-  newest: SnapshotHash | null;
-  /** The index of each complete snapshot on disk, and the time from which it may be removed if it is replaced. */
-  readonly #removableAt = new Map<number, number>();
-  #inProgress: SnapshotInProgress | null = null;
-  #keptIndexes: readonly number[] = [];
+  #newest: SnapshotHash | null;
+  /** The snapshot in progress, until its file is renamed. */
+  #writer: SnapshotWriter | null = null;
   /** A saved snapshot whose report waits until the replaced files are removed, or null. */
   #unreported: SnapshotMeta | null = null;
-  /** When `removeReplaced` is due, in ms. It is Infinity if no file waits for its removal. */
-  deadline = Infinity;
+
+  /** The index of each complete snapshot on disk, and the time from which it may be removed if it is replaced. */
+  readonly #removableAt = new Map<number, number>();
+  #keptIndexes: readonly number[] = [];
+  #deadline = Infinity;
 
   constructor(
     requests: DiskRequests,
@@ -73,94 +46,59 @@ export class Snapshots {
     this.#requests = requests;
     this.#rules = rules;
     this.#owner = owner;
-    this.newest = newest;
+    this.#newest = newest;
     if (newest !== null) this.#trackFile(newest.index);
+  }
+
+  /** The index and the checksum of the newest complete snapshot, or null if there is none. */
+  get newest(): SnapshotHash | null {
+    return this.#newest;
   }
 
   /** The index of the newest snapshot, or 0 if there is none. */
   get newestIndex(): number {
-    return this.newest?.index ?? 0;
+    return this.#newest?.index ?? 0;
   }
 
-  /** A snapshot reads its source, waits for its last writes, and then for the removal of the files that it replaces. */
-  get phase(): 'none' | 'encoding' | 'finishing' | 'cleaning' {
-    if (this.#inProgress !== null) return this.#inProgress.isSourceDone ? 'finishing' : 'encoding';
+  /** When `removeReplaced` is due, in ms. It is Infinity if no file waits for its removal. */
+  get deadline(): number {
+    return this.#deadline;
+  }
+
+  /** After the phases of its writer, a snapshot is `cleaning`: it waits for the removal of the replaced files. */
+  get phase(): 'none' | WritePhase | 'cleaning' {
+    if (this.#writer !== null) return this.#writer.phase;
     return this.#unreported === null ? 'none' : 'cleaning';
   }
 
   /** Starts a snapshot of the state at the marker. `position` adds the log's checksum there, for the file's header. */
   startWriting(marker: Marker, position: ChainPosition, source: SnapshotSource): void {
     // Every snapshot at the same marker has the same state, so the snapshot in progress is enough.
-    if (marker.index <= this.newestIndex || marker.index === this.#inProgress?.marker.index) {
+    if (marker.index <= this.newestIndex || marker.index === this.#writer?.index) {
       source.close();
       return;
     }
+
     this.abandon();
     const { clusterId } = this.#owner;
-    const encoder = new LineFileWriter(
-      encodeSnapshotHeader({ clusterId, at: position, membership: marker.membership }),
-    );
-    this.#inProgress = {
-      marker,
-      source,
-      encoder,
-      pendingParts: [],
-      pendingBytes: 0,
-      submittedBytes: 0,
-      isDiskBusy: false,
-      isSourceDone: false,
-    };
+    const header = { clusterId, at: position, membership: marker.membership };
+    this.#writer = new SnapshotWriter(this.#requests, this.#rules, marker, header, source);
   }
 
-  /** Encodes up to `budgetLines` lines. Returns false if no lines remain, or if the snapshot must wait for the disk. */
+  /** Continues the snapshot in progress, if there is one. Returns true if the next slice can follow at once. */
   writeSlice(budgetLines: number): boolean {
-    const snapshot = this.#inProgress;
-    if (snapshot === null || snapshot.isSourceDone) return false;
-    let budget = budgetLines;
-    while (budget > 0 && !snapshot.isSourceDone && snapshot.pendingBytes < WRITE_BYTES) {
-      const linesMax = Math.min(budget, BATCH_LINES_MAX);
-      const lines = snapshot.source.next(linesMax, BATCH_CHARS_MAX);
-      // Fewer lines may come back, because they are long or keys were skipped. That takes as much time as a full batch.
-      budget -= linesMax;
-      if (lines === null) {
-        snapshot.isSourceDone = true;
-        snapshot.source.close();
-        addPendingPart(snapshot, snapshot.encoder.end());
-      } else for (const line of lines) addPendingPart(snapshot, snapshot.encoder.add(line));
-    }
-    this.#submitParts(snapshot);
-    return !snapshot.isSourceDone && snapshot.pendingBytes < WRITE_BYTES;
+    return this.#writer?.writeSlice(budgetLines) ?? false;
   }
 
+  /** Ignores the write of an abandoned snapshot. */
   onWritten(index: number): void {
-    const snapshot = this.#inProgress;
-    if (snapshot?.marker.index !== index) return;
-    snapshot.isDiskBusy = false;
-    this.#submitParts(snapshot);
+    if (this.#writer?.index === index) this.#writer.onWritten();
   }
 
-  /** Submits the collected parts if there are enough of them. After the last parts, it renames the file. */
-  #submitParts(snapshot: SnapshotInProgress): void {
-    const { marker, pendingParts, submittedBytes: offset, pendingBytes, isSourceDone } = snapshot;
-    if (snapshot.isDiskBusy || (pendingBytes < WRITE_BYTES && !isSourceDone)) return;
-    const { index } = marker;
-    const path = snapshotPath(index);
-    const temporaryPath = path + UNFINISHED;
-    const write = writePart(temporaryPath, offset, concatenate(pendingParts));
-    snapshot.pendingParts = [];
-    snapshot.pendingBytes = 0;
-    snapshot.submittedBytes += pendingBytes;
-    snapshot.isDiskBusy = true;
-    if (isSourceDone) {
-      const operations = [write, ...finishFile(temporaryPath, path, SNAPSHOTS, this.#rules)];
-      this.#requests.submitAll('snapshot', operations, { for: 'snapshot-rename', index });
-      return;
-    }
-    this.#requests.submit('snapshot', write, { for: 'snapshot-write', index });
-    this.#requests.submitAll(
-      'snapshot',
-      syncOnTheWay(temporaryPath, offset, snapshot.submittedBytes),
-    );
+  /** Stops the snapshot in progress, if there is one, and removes its temporary file. */
+  abandon(): void {
+    this.#writer?.abandon();
+    this.#writer = null;
   }
 
   /**
@@ -168,20 +106,26 @@ export class Snapshots {
    * later.
    */
   onRenamed(index: number, now: number): SnapshotMeta | null {
-    const snapshot = this.#inProgress;
-    if (snapshot?.marker.index === index) {
-      const { marker, submittedBytes: size } = snapshot;
-      const { term, membership } = marker;
-      this.#inProgress = null;
-      this.#unreported = { index: marker.index, term, membership, size };
-      this.newest = { index, hash: snapshot.encoder.crc };
+    if (this.#writer?.index === index) {
+      const { meta, hash } = this.#writer.describeFile();
+      this.#writer = null;
+      this.#unreported = meta;
+      this.#newest = hash;
     }
+
     // An abandoned snapshot may have been renamed too. Its file is tracked, so that the file is removed later.
     this.#trackFile(index);
     return this.removeReplaced(now) ? null : this.onReplacedRemoved();
   }
 
-  /** Returns the snapshot to report as saved, or null if no snapshot has waited for this removal. */
+  /**
+   * Returns the snapshot to report as saved, or null if no snapshot waits for a removal. The snapshot is durable,
+   * because it waits only after its own rename. But any removal ends the wait, so a replaced file may still exist:
+   * 1. The rename of snapshot 30 is submitted. Then `deadline` passes, and the removal of snapshot 10 is submitted.
+   * 2. The rename completes, and the removal of snapshot 20 is submitted.
+   * 3. The removal of 10 completes, and 30 is reported.
+   * That is harmless: the disk's lane keeps the order, so it removes 20 before it writes any later snapshot.
+   */
   onReplacedRemoved(): SnapshotMeta | null {
     const saved = this.#unreported;
     this.#unreported = null;
@@ -192,7 +136,7 @@ export class Snapshots {
   adopt({ meta, hash }: SnapshotContents): void {
     this.abandon();
     this.#unreported = null;
-    this.newest = hash;
+    this.#newest = hash;
     this.#trackFile(meta.index);
   }
 
@@ -204,17 +148,7 @@ export class Snapshots {
   }
 
   #updateDeadline(): void {
-    this.deadline = Math.min(...this.#removalCandidates().map(([, removableAt]) => removableAt));
-  }
-
-  /** Stops the snapshot in progress, if there is one, and removes its temporary file. */
-  abandon(): void {
-    if (this.#inProgress === null) return;
-    const { marker, source, isSourceDone } = this.#inProgress;
-    if (!isSourceDone) source.close();
-    this.#inProgress = null;
-    const path = snapshotPath(marker.index) + UNFINISHED;
-    this.#requests.submit('snapshot', { op: 'remove', path });
+    this.#deadline = Math.min(...this.#removalCandidates().map(([, removableAt]) => removableAt));
   }
 
   /** Protects these snapshots from removal until the next call, because they are being sent to followers. */
@@ -232,6 +166,7 @@ export class Snapshots {
       operations.push({ op: 'remove', path: snapshotPath(index) });
     }
     if (operations.length === 0) return false;
+
     this.#updateDeadline();
     operations.push(...syncDirectory(SNAPSHOTS, this.#rules));
     this.#requests.submitAll('snapshot', operations, { for: 'snapshot-clean' });
@@ -258,33 +193,22 @@ export class Snapshots {
       const isNeeded = index >= this.newestIndex || this.#keptIndexes.includes(index);
       if (!isNeeded && removableAt < deadline) deadline = removableAt;
     }
-    checkEqual('a replaced snapshot is due for removal', this.deadline, deadline);
+    checkEqual('a replaced snapshot is due for removal', this.#deadline, deadline);
     check(
       'the newest snapshot has a file',
-      this.newest === null || this.#removableAt.has(this.newest.index),
+      this.#newest === null || this.#removableAt.has(this.#newest.index),
     );
 
-    if (this.#inProgress === null) return;
-    const { marker, pendingParts, pendingBytes, isDiskBusy, isSourceDone } = this.#inProgress;
-    const bytes = sumOf(pendingParts, (part) => part.length);
-    checkEqual('the pending bytes of a snapshot are the sum of its parts', pendingBytes, bytes);
-    check('a snapshot in progress is newer than the saved one', marker.index > this.newestIndex);
-
-    if (this.#requests.stopped || !(isDiskBusy || isSourceDone)) return;
-    const requests = this.#requests.count('snapshot-write', 'snapshot-rename');
-    check('a snapshot that waits for the disk has a request there', requests > 0);
+    if (this.#writer === null) return;
+    const { index } = this.#writer;
+    check('a snapshot in progress is newer than the saved one', index > this.newestIndex);
+    this.#writer.checkInvariants();
   }
 
   /** A replaced file may stay until `deadline`. */
   checkAtRest(): void {
-    check('no snapshot is being written', this.#inProgress === null);
+    check('no snapshot is being written', this.#writer === null);
     check('each saved snapshot is reported', this.#unreported === null);
     checkEqual('no snapshot is kept for a follower', this.#keptIndexes.length, 0);
   }
-}
-
-function addPendingPart(snapshot: SnapshotInProgress, part: Uint8Array | null): void {
-  if (part === null) return;
-  snapshot.pendingParts.push(part);
-  snapshot.pendingBytes += part.length;
 }

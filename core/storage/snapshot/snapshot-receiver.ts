@@ -14,22 +14,42 @@ import type { DiskRequests } from '../disk/requests.js';
 import type { StorageRules } from '../rules.js';
 import type { Owner, StateReader, StorageEvent } from '../types.js';
 import { writePart, finishFile, syncOnTheWay } from '../disk/file-operations.js';
-import { check, checkEqual } from '../../invariants/checks.js';
+import { check } from '../../invariants/checks.js';
 
-interface Incoming {
+/** The phases of a transfer, in their order. */
+type Incoming = Receiving | Reading | Indexing | Renaming;
+
+/** The chunks arrive, and are written to the temporary file. */
+interface Receiving {
+  readonly phase: 'receiving';
   readonly meta: SnapshotMeta;
-  /** `reading` passes the lines of the file to the `StateReader`, and `indexing` lets that reader finish its work. */
-  phase: 'receiving' | 'reading' | 'indexing' | 'renaming';
-  /**
-   * The reader that verifies the bytes as they arrive. A second reader replaces it, and verifies the bytes as they are
-   * read back.
-   */
-  fileReader: SnapshotReader;
+  /** Verifies the bytes as they arrive, and ignores the state in them. */
+  readonly verifier: SnapshotReader;
   /** How many bytes the disk has written, and how many bytes were submitted to the disk. */
   storedBytes: number;
   submittedBytes: number;
-  /** The description of the file. It is null until the file is complete and verified. */
-  contents: SnapshotContents | null;
+}
+
+/** In all later phases, the file is complete and verified. */
+interface Verified {
+  readonly meta: SnapshotMeta;
+  readonly contents: SnapshotContents;
+}
+
+/** The file is read back. `loader` verifies the bytes again, and passes the lines to the `StateReader`. */
+interface Reading extends Verified {
+  readonly phase: 'reading';
+  readonly loader: SnapshotReader;
+}
+
+/** The `StateReader` has all lines, and finishes its work in slices. */
+interface Indexing extends Verified {
+  readonly phase: 'indexing';
+}
+
+/** The file is synced, and gets its final name. */
+interface Renaming extends Verified {
+  readonly phase: 'renaming';
 }
 
 /** How much of the file is loaded in one event, by default. */
@@ -64,15 +84,19 @@ export class SnapshotReceiver {
    */
   store(meta: SnapshotMeta, offset: number, data: Uint8Array): StorageEvent[] {
     const incoming = this.#continueOrStart(meta, offset);
+    // The file is complete, so a later event answers the leader.
+    if (incoming.phase !== 'receiving') return [];
+
     const end = offset + data.length;
     if (offset !== incoming.submittedBytes || end > meta.size) {
-      // If a write is in progress or the file is complete, a later event answers the leader.
-      const isBusy = incoming.submittedBytes !== incoming.storedBytes || incoming.contents !== null;
-      return isBusy ? [] : [storedEvent(meta, incoming.storedBytes)];
+      // If a write is in progress, its completion answers the leader.
+      const isWriting = incoming.submittedBytes !== incoming.storedBytes;
+      return isWriting ? [] : [storedEvent(meta, incoming.storedBytes)];
     }
     if (data.length === 0 && end < meta.size) return [storedEvent(meta, incoming.storedBytes)];
+
     const path = partialPath(meta);
-    incoming.fileReader.feed(data);
+    incoming.verifier.feed(data);
     incoming.submittedBytes = end;
     const purpose = { for: 'incoming-write', index: meta.index, offset: end } as const;
     this.#requests.submit('snapshot', writePart(path, offset, data), purpose);
@@ -83,32 +107,42 @@ export class SnapshotReceiver {
   #continueOrStart(meta: SnapshotMeta, offset: number): Incoming {
     const current = this.#incoming;
     if (current !== null && offset > 0 && isSameSnapshot(current.meta, meta)) return current;
+
     this.#discardTransfer();
-    const progress = { storedBytes: 0, submittedBytes: 0, contents: null };
-    this.#incoming = {
-      meta,
-      phase: 'receiving',
-      fileReader: new SnapshotReader(NO_READER),
-      ...progress,
-    };
+    const verifier = new SnapshotReader(NO_READER);
+    this.#incoming = { phase: 'receiving', meta, verifier, storedBytes: 0, submittedBytes: 0 };
     return this.#incoming;
   }
 
-  /** Handles the completion of the write up to `offset`. After the last write, it verifies the file. */
+  /**
+   * Handles the completion of the write up to `offset`. After the last write, it verifies the file.
+   *
+   * The write may belong to a discarded transfer of the same snapshot:
+   * 1. A write of snapshot 10 is in progress. A new leader sends snapshot 20, and the next leader sends 10 again.
+   * 2. The old write completes, and may acknowledge bytes of the new transfer before the disk has written them.
+   * That is harmless, because this offset only tells the leader which chunk to send. The old write is never the last
+   * one of its file, so it cannot start the verification: after the last chunk, Raft passes on no chunk until the
+   * snapshot is installed or rejected (`isInstalling`). For the same reason, no read or rename can complete late.
+   */
   onWritten(index: number, offset: number): StorageEvent[] {
     const incoming = this.#incoming;
-    if (incoming?.meta.index !== index || offset > incoming.submittedBytes) return [];
-    const { meta } = incoming;
+    if (incoming?.phase !== 'receiving' || incoming.meta.index !== index) return [];
+    if (offset > incoming.submittedBytes) return [];
+
     incoming.storedBytes = offset;
-    if (offset < meta.size) return [storedEvent(meta, offset)];
-    const contents = incoming.fileReader.finish();
+    if (offset < incoming.meta.size) return [storedEvent(incoming.meta, offset)];
+    return this.#verifyAndStartReading(incoming);
+  }
+
+  #verifyAndStartReading({ meta, verifier }: Receiving): StorageEvent[] {
+    const contents = verifier.finish();
     // A string says why the file is invalid.
     if (typeof contents === 'string') return this.reject(meta, contents);
     const fault = findMismatch(contents, meta, this.#owner);
     if (fault !== null) return this.reject(meta, fault);
-    incoming.contents = contents;
-    incoming.phase = 'reading';
-    incoming.fileReader = new SnapshotReader(this.#stateReader);
+
+    const loader = new SnapshotReader(this.#stateReader);
+    this.#incoming = { phase: 'reading', meta, contents, loader };
     this.#read(meta, 0);
     return [];
   }
@@ -130,15 +164,17 @@ export class SnapshotReceiver {
   /** Loads a part of the file that was read back. */
   onRead(index: number, offset: number, data: Uint8Array): StorageEvent[] {
     const incoming = this.#incoming;
-    if (incoming?.meta.index !== index || incoming.phase !== 'reading') return [];
-    const { meta, fileReader } = incoming;
+    if (incoming?.phase !== 'reading' || incoming.meta.index !== index) return [];
+
+    const { meta, contents, loader } = incoming;
     const hasMore = data.length > 0 && offset + data.length < meta.size;
     if (hasMore) this.#read(meta, offset + data.length);
-    fileReader.feed(data);
+    loader.feed(data);
     if (hasMore) return [];
-    const contents = fileReader.finish();
-    if (typeof contents === 'string') return this.reject(meta, contents);
-    incoming.phase = 'indexing';
+
+    const result = loader.finish();
+    if (typeof result === 'string') return this.reject(meta, result);
+    this.#incoming = { phase: 'indexing', meta, contents };
     return [];
   }
 
@@ -154,10 +190,12 @@ export class SnapshotReceiver {
   continueIndexing(): StorageEvent[] {
     const incoming = this.#incoming;
     if (incoming?.phase !== 'indexing' || this.#stateReader.finish?.() === false) return [];
-    const { meta } = incoming;
+
+    const { meta, contents } = incoming;
     const { fault = null } = this.#stateReader;
     if (fault !== null) return this.reject(meta, fault);
-    incoming.phase = 'renaming';
+
+    this.#incoming = { phase: 'renaming', meta, contents };
     const operations = finishFile(
       partialPath(meta),
       snapshotPath(meta.index),
@@ -174,7 +212,7 @@ export class SnapshotReceiver {
   /** Handles the completion of the rename. Returns the snapshot, or null if another transfer has replaced it. */
   onRenamed(index: number): SnapshotContents | null {
     const incoming = this.#incoming;
-    if (incoming?.meta.index !== index) return null;
+    if (incoming?.phase !== 'renaming' || incoming.meta.index !== index) return null;
     this.#incoming = null;
     return incoming.contents;
   }
@@ -191,7 +229,7 @@ export class SnapshotReceiver {
    * instead of the remaining chunks. A complete file is left to `Storage`, because Raft waits for its result.
    */
   discardIfCommitted(commitIndex: number): void {
-    if (this.#incoming === null) return;
+    if (this.#incoming?.phase !== 'receiving') return;
     const { meta, submittedBytes } = this.#incoming;
     if (meta.index <= commitIndex && submittedBytes < meta.size) this.#discardTransfer();
   }
@@ -201,28 +239,33 @@ export class SnapshotReceiver {
     this.#incoming = null;
     // `begin` resets the reader, which frees the lines that it has received.
     this.#stateReader.begin?.();
-    if (incoming === null || incoming.submittedBytes === 0) return;
+
+    if (incoming === null) return;
+    // Only the first write creates the file.
+    if (incoming.phase === 'receiving' && incoming.submittedBytes === 0) return;
     this.#requests.submit('snapshot', { op: 'remove', path: partialPath(incoming.meta) });
   }
 
   checkInvariants(): void {
-    if (this.#incoming === null) return;
-    const { meta, phase, storedBytes, submittedBytes, contents } = this.#incoming;
-    check(
-      'stored <= submitted <= size of the incoming snapshot',
-      storedBytes <= submittedBytes && submittedBytes <= meta.size,
-    );
-    checkEqual(
-      'a snapshot is received until it is verified',
-      phase === 'receiving',
-      contents === null,
-    );
+    const incoming = this.#incoming;
+    if (incoming === null) return;
+    if (incoming.phase === 'receiving') {
+      const { meta, storedBytes, submittedBytes } = incoming;
+      check(
+        'stored <= submitted <= size of the incoming snapshot',
+        storedBytes <= submittedBytes && submittedBytes <= meta.size,
+      );
+    }
 
-    const needsDisk = storedBytes < submittedBytes || phase === 'reading' || phase === 'renaming';
-    if (this.#requests.stopped || !needsDisk) return;
+    if (this.#requests.stopped || !waitsForDisk(incoming)) return;
     const requests = this.#requests.count('incoming-write', 'incoming-read', 'incoming-rename');
     check('an incoming snapshot that waits for the disk has a request there', requests > 0);
   }
+}
+
+function waitsForDisk(incoming: Incoming): boolean {
+  if (incoming.phase === 'receiving') return incoming.storedBytes < incoming.submittedBytes;
+  return incoming.phase === 'reading' || incoming.phase === 'renaming';
 }
 
 const partialPath = ({ index }: SnapshotMeta): string => snapshotPath(index) + PARTIAL;

@@ -4,27 +4,30 @@
  *
  * A piece is one buffer with consecutive lines. The position of an entry is its index, its term and its chain value:
  * the checksum of its line, which also covers all earlier entries.
+ *
+ * After a start, the cache has the pieces that recovery has found. Most of the committed ones are lazy: they keep only
+ * the offsets of their lines, and read `bytes` from the disk on demand (`RecoveredPiece`). The cache treats them like
+ * any other piece, so here they count as "in memory".
  */
 import { LeaderLacksEntries, type Entry, type EntrySource } from '../../raft/index.js';
 import type { ChainPosition, LogLines, Piece } from './log-state.js';
 import { computeChain, formatLines, writeChecksums, readChain, readTerm } from './entry-line.js';
-import { TAIL_BYTES, encodeUtf8 } from '../sealed-line.js';
+import { TAIL_BYTES } from '../sealed-line.js';
 import { StoredEntry, type PieceLines, createLazyEntry } from './stored-entry.js';
+import { TextArena } from './text-arena.js';
 import { binarySearch } from '../../collections/binary-search.js';
 import { concatenate } from '../../collections/concatenate.js';
 import { check, checkEqual, sumOf } from '../../invariants/checks.js';
 
-/** Short batches of lines share one buffer, the arena, to save allocations. */
-const ARENA_BYTES = 256 * 1024;
-const ARENA_TEXT_MAX = ARENA_BYTES / 8;
 /** Eviction begins only at this multiple of `bytesMax`, so that it removes pieces in batches. */
 const EVICTION_SLACK = 1.125;
 const READ_BYTES_MIN = 1024 * 1024;
-const encoder = new TextEncoder();
 
 const countLines = (piece: Piece): number => piece.starts.length - 1;
 const endOffset = (piece: Piece): number => piece.starts[piece.starts.length - 1] ?? 0;
 const countBytes = (piece: Piece): number => endOffset(piece) - (piece.starts[0] ?? 0);
+const countLineBytes = ({ starts }: Piece, line: number): number =>
+  (starts[line + 1] ?? 0) - (starts[line] ?? 0);
 const hasLine = (piece: Piece, index: number): boolean =>
   index >= piece.first && index - piece.first < countLines(piece);
 
@@ -46,30 +49,27 @@ const NO_EVICTED_LINES: EvictedLines = {
 export class LogCache {
   /** The position before the first line in memory. */
   #base: ChainPosition;
-  last: ChainPosition;
+  #last: ChainPosition;
   /** The pieces in order, without gaps. */
   #pieces: Piece[];
-  #arena = new Uint8Array(0);
-  /** The bytes of the arena before this offset are in use, and never change. */
-  #arenaOffset = 0;
+  #cachedBytes: number;
+  readonly #arena = new TextArena();
   /** The last result of `sourceOf`. The entries of a term share this source. */
   #lastSource: EntrySource | null = null;
   readonly #evictedLines: EvictedLines;
-  /** The pieces that were last read from `#evictedLines`, the newest first. */
-  #recentlyRead: Piece[] = [];
-  /**
-   * The size limit for `#recentlyRead`: half of the limit for the newest lines, but at least `READ_BYTES_MIN`. A
-   * message to a follower needs each piece twice.
-   */
-  #readBytesMax = READ_BYTES_MIN;
-  #bytesInMemory: number;
+  readonly #readBack = new ReadBackCache();
 
   constructor({ base, pieces }: LogLines, evictedLines = NO_EVICTED_LINES) {
     this.#evictedLines = evictedLines;
-    this.#bytesInMemory = pieces.reduce((sum, piece) => sum + countBytes(piece), 0);
+    this.#cachedBytes = pieces.reduce((sum, piece) => sum + countBytes(piece), 0);
     this.#base = base;
     this.#pieces = [...pieces];
-    this.last = this.#findLastPosition();
+    this.#last = this.#findLastPosition();
+  }
+
+  /** The position of the last entry. */
+  get last(): ChainPosition {
+    return this.#last;
   }
 
   /**
@@ -77,32 +77,20 @@ export class LogCache {
    * chain.
    */
   append(entries: readonly Entry[]): void {
-    for (let at = 0; at < entries.length;) {
-      const received = StoredEntry.pieceOf(entries[at]);
-      let end = at + 1;
+    for (let from = 0; from < entries.length;) {
+      const to = findEndOfRun(entries, from);
+      this.#checkIndexes(entries, from, to);
+
       // New entries must be encoded. Entries from another node already have their lines.
-      if (received === null) {
-        while (end < entries.length && StoredEntry.pieceOf(entries[end]) === null) end++;
-        this.#checkIndexes(entries, at, end);
-        this.#appendNew(entries, at, end);
-      } else {
-        // Finds the following entries that are consecutive lines of the same piece.
-        const shift = StoredEntry.lineInPiece(entries[at]) - at;
-        while (
-          StoredEntry.pieceOf(entries[end]) === received &&
-          StoredEntry.lineInPiece(entries[end]) === end + shift
-        ) {
-          end++;
-        }
-        this.#checkIndexes(entries, at, end);
-        this.#appendReceived(received, at + shift, end - at);
-      }
-      at = end;
+      const received = StoredEntry.pieceOf(entries[from]);
+      if (received === null) this.#appendNew(entries, from, to);
+      else this.#appendReceived(received, StoredEntry.lineInPiece(entries[from]), to - from);
+      from = to;
     }
   }
 
   #checkIndexes(entries: readonly Entry[], from: number, to: number): void {
-    for (let at = from, expected = this.last.index + 1; at < to; at++, expected++) {
+    for (let at = from, expected = this.#last.index + 1; at < to; at++, expected++) {
       if (entries[at]?.index !== expected) {
         throw new Error(
           `entry ${entries[at]?.index} was appended, but entry ${expected} was expected`,
@@ -112,46 +100,30 @@ export class LogCache {
   }
 
   #appendNew(entries: readonly Entry[], from: number, to: number): void {
-    const first = this.last.index + 1;
-    const { bytes, start, end } = this.#encodeText(formatLines(entries, from, to));
+    const first = this.#last.index + 1;
+    const { bytes, start, end } = this.#arena.encode(formatLines(entries, from, to));
     const piece = this.#extendOrAddPiece(first, bytes, start);
-    this.#bytesInMemory += end - start;
-    const chain = writeChecksums(bytes, start, end, to - from, this.last.chain, piece.starts);
-    this.last = { index: first + to - from - 1, term: entries[to - 1]?.term ?? 0, chain };
+    this.#cachedBytes += end - start;
+    const chain = writeChecksums(bytes, start, end, to - from, this.#last.chain, piece.starts);
+    this.#last = { index: first + to - from - 1, term: entries[to - 1]?.term ?? 0, chain };
   }
 
   /**
-   * Encodes the text into the arena. A long text gets its own buffer, and so does a text whose UTF-8 overflows the
-   * arena.
+   * Adds lines from another node without copying them, after verifying that they continue the chain of this log. It is
+   * enough to verify the first line, because `decodeLines` has verified each later line against the line before it.
    */
-  #encodeText(blocks: readonly string[]): { bytes: Uint8Array; start: number; end: number } {
-    const text = blocks[0] ?? '';
-    if (blocks.length === 1 && text.length <= ARENA_TEXT_MAX) {
-      if (text.length > this.#arena.length - this.#arenaOffset) {
-        this.#arena = new Uint8Array(ARENA_BYTES);
-        this.#arenaOffset = 0;
-      }
-      const start = this.#arenaOffset;
-      const { read, written } = encoder.encodeInto(text, this.#arena.subarray(start));
-      this.#arenaOffset += written;
-      if (read === text.length) return { bytes: this.#arena, start, end: this.#arenaOffset };
-    }
-    const bytes = encodeUtf8(blocks);
-    return { bytes, start: 0, end: bytes.length };
-  }
-
-  /** Adds lines from another node without copying them, after verifying that they continue the chain of this log. */
   #appendReceived(received: PieceLines, from: number, count: number): void {
     const start = received.starts[from] ?? 0;
     const firstLineEnd = received.starts[from + 1] ?? 0;
     const checksumStart = firstLineEnd - 1 - TAIL_BYTES;
-    const chain = computeChain(this.last.chain, received.bytes, start, checksumStart);
-    const first = this.last.index + 1;
+    const chain = computeChain(this.#last.chain, received.bytes, start, checksumStart);
+    const first = this.#last.index + 1;
     if (chain !== readChain(received.bytes, firstLineEnd)) {
       throw new LeaderLacksEntries(
         `entry ${first} came with the chain value of another log, though entry ${first - 1} has the same term in both`,
       );
     }
+
     // The slice has no spare capacity, so many short pieces need little memory.
     const piece = {
       first,
@@ -159,8 +131,8 @@ export class LogCache {
       starts: received.starts.slice(from, from + count + 1),
     };
     this.#pieces.push(piece);
-    this.#bytesInMemory += countBytes(piece);
-    this.last = positionIn(piece, count - 1);
+    this.#cachedBytes += countBytes(piece);
+    this.#last = positionIn(piece, count - 1);
   }
 
   /** Returns the last piece if the bytes at `start` continue it, otherwise a new piece. */
@@ -183,29 +155,29 @@ export class LogCache {
       throw new Error(`entry ${from} cannot be truncated, because it is no longer in memory`);
     for (let last = this.#pieces.at(-1); last !== undefined; last = this.#pieces.at(-1)) {
       const keep = from - last.first;
-      this.#bytesInMemory -= countBytes(last);
+      this.#cachedBytes -= countBytes(last);
       if (keep > 0) {
         if (keep < countLines(last)) last.starts.length = keep + 1;
-        this.#bytesInMemory += countBytes(last);
+        this.#cachedBytes += countBytes(last);
         break;
       }
       this.#pieces.pop();
     }
-    this.last = this.#findLastPosition();
+    this.#last = this.#findLastPosition();
   }
 
   /** Removes all lines. The next entry follows `base`. */
   reset(base: ChainPosition): void {
     this.#base = base;
-    this.last = base;
+    this.#last = base;
     this.#pieces = [];
-    this.#recentlyRead = [];
-    this.#bytesInMemory = 0;
+    this.#readBack.clear();
+    this.#cachedBytes = 0;
   }
 
-  /** The size of the lines after `evicted`. After a start, the size includes lines that are still only on the disk. */
+  /** The size of the lines after `evicted`, including the lines of lazy pieces. */
   get bytes(): number {
-    return this.#bytesInMemory;
+    return this.#cachedBytes;
   }
 
   /** The lines up to this entry are not in memory. */
@@ -213,21 +185,26 @@ export class LogCache {
     return this.#base.index;
   }
 
-  /** Evicts the oldest pieces until at most `bytesMax` bytes remain, but no piece with an entry after `index`. */
+  /**
+   * Evicts the oldest pieces until at most `bytesMax` bytes remain, but no piece with an entry after `index`. It also
+   * raises the limit for lines that are read back to half of `bytesMax`.
+   */
   evict(index: number, bytesMax = 0): void {
-    this.#readBytesMax = Math.max(this.#readBytesMax, bytesMax / 2);
-    if (this.#bytesInMemory <= bytesMax * EVICTION_SLACK) return;
+    this.#readBack.raiseLimit(bytesMax / 2);
+    if (this.#cachedBytes <= bytesMax * EVICTION_SLACK) return;
+
     let count = 0;
     for (const piece of this.#pieces) {
-      if (this.#bytesInMemory <= bytesMax || piece.first + countLines(piece) - 1 > index) break;
-      this.#bytesInMemory -= countBytes(piece);
+      if (this.#cachedBytes <= bytesMax || piece.first + countLines(piece) - 1 > index) break;
+      this.#cachedBytes -= countBytes(piece);
       count++;
     }
+
     const last = this.#pieces[count - 1];
     if (last === undefined) return;
     this.#base = positionIn(last, countLines(last) - 1);
     this.#pieces.splice(0, count);
-    this.#recentlyRead = [];
+    this.#readBack.clear();
   }
 
   /**
@@ -238,9 +215,9 @@ export class LogCache {
     let index = last;
     let bytesLeft = bytesMax;
     for (let at = this.#findPiece(last); at >= 0; at--) {
-      const piece = this.#pieces[at];
-      for (let line = index - (piece?.first ?? Infinity); line >= 0; line--, index--) {
-        bytesLeft -= (piece?.starts[line + 1] ?? 0) - (piece?.starts[line] ?? 0);
+      const piece = this.#pieces[at] as Piece;
+      for (; index >= piece.first; index--) {
+        bytesLeft -= countLineBytes(piece, index - piece.first);
         if (bytesLeft < 0) return [index, 0];
       }
     }
@@ -260,22 +237,17 @@ export class LogCache {
 
   /** Throws if the entry is not in the log. */
   #getPiece(index: number): Piece {
-    const piece =
-      this.#pieces[this.#findPiece(index)] ??
-      this.#recentlyRead.find((each) => hasLine(each, index));
+    const piece = this.#pieces[this.#findPiece(index)] ?? this.#readBack.find(index);
     if (piece !== undefined) return piece;
+
     const read = this.#evictedLines.pieceAt(index);
-    let bytes = 0;
-    const earlier = this.#recentlyRead.filter(
-      (each) => (bytes += countBytes(each)) <= this.#readBytesMax,
-    );
-    this.#recentlyRead = [read, ...earlier];
+    this.#readBack.add(read);
     return read;
   }
 
   /** Returns where in `#pieces` the entry is, or -1 if it is not in memory. */
   #findPiece(index: number): number {
-    if (index > this.last.index) return -1;
+    if (index > this.#last.index) return -1;
     const pieces = this.#pieces;
     // Most calls are about the newest lines.
     if ((pieces[pieces.length - 1]?.first ?? Infinity) <= index) return pieces.length - 1;
@@ -321,7 +293,7 @@ export class LogCache {
       ) {
         if (lineOffset >= limit) return index - 1;
         offsets.push(lineOffset);
-        lineOffset += (piece.starts[line + 1] ?? 0) - (piece.starts[line] ?? 0);
+        lineOffset += countLineBytes(piece, line);
       }
     }
     return index - 1;
@@ -337,12 +309,62 @@ export class LogCache {
       lastIndex += starts.length - 1;
       bytes += (starts.at(-1) as number) - (starts[0] as number);
     }
-    checkEqual('the log ends with its last cached line', this.last.index, lastIndex);
-    checkEqual('the cached bytes are the sum of the cached lines', this.#bytesInMemory, bytes);
+    checkEqual('the log ends with its last cached line', this.#last.index, lastIndex);
+    checkEqual('the cached bytes are the sum of the cached lines', this.#cachedBytes, bytes);
 
-    const readBytes = sumOf(this.#recentlyRead.slice(1), countBytes);
-    check('the lines that were read back fit into their limit', readBytes <= this.#readBytesMax);
+    this.#readBack.checkInvariants();
   }
+}
+
+/** Keeps the evicted pieces that were last read from the disk, because a message to a follower needs a piece twice. */
+class ReadBackCache {
+  /** The newest first. */
+  #pieces: Piece[] = [];
+  /** The newest piece always stays, and does not count towards this limit. */
+  #bytesMax = READ_BYTES_MIN;
+
+  find(index: number): Piece | undefined {
+    return this.#pieces.find((piece) => hasLine(piece, index));
+  }
+
+  add(newest: Piece): void {
+    const kept = [newest];
+    let bytes = 0;
+    for (const piece of this.#pieces) {
+      bytes += countBytes(piece);
+      if (bytes > this.#bytesMax) break;
+      kept.push(piece);
+    }
+    this.#pieces = kept;
+  }
+
+  raiseLimit(bytesMax: number): void {
+    this.#bytesMax = Math.max(this.#bytesMax, bytesMax);
+  }
+
+  clear(): void {
+    this.#pieces = [];
+  }
+
+  checkInvariants(): void {
+    const bytes = sumOf(this.#pieces.slice(1), countBytes);
+    check('the lines that were read back fit into their limit', bytes <= this.#bytesMax);
+  }
+}
+
+/**
+ * Returns the end (exclusive) of the run that begins at `entries[from]`. The entries of a run are either all new, or
+ * consecutive lines of one received piece.
+ */
+function findEndOfRun(entries: readonly Entry[], from: number): number {
+  const piece = StoredEntry.pieceOf(entries[from]);
+  const firstLine = StoredEntry.lineInPiece(entries[from]);
+  for (let at = from + 1; at < entries.length; at++) {
+    if (StoredEntry.pieceOf(entries[at]) !== piece) return at;
+    const expectedLine = firstLine + (at - from);
+    if (piece !== null && StoredEntry.lineInPiece(entries[at]) !== expectedLine) return at;
+  }
+  return entries.length;
 }
 
 function positionIn({ first, bytes, starts }: Piece, line: number): ChainPosition {

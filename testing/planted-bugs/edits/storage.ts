@@ -4,7 +4,7 @@ export const STORAGE_EDITS: readonly Edit[] = [
   {
     name: 'a follower does not count the lines that it receives',
     file: 'core/storage/log/log-cache.ts',
-    right: 'this.#bytesInMemory += countBytes(piece);',
+    right: 'this.#cachedBytes += countBytes(piece);',
     wrong: '',
     symptom: 'the cached bytes are the sum of the cached lines',
   },

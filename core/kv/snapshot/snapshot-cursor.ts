@@ -15,10 +15,10 @@ import {
   encodeMemberLine,
   encodeOldVersion,
   parseStateLine,
-  encodeSession,
   encodeStamp,
   type StateHead,
 } from './state-lines.js';
+import { encodeSession } from './session-lines.js';
 import { SnapshotMalformed } from './snapshot-restorer.js';
 import type { ByteString, LeaseView, Pair } from '../types.js';
 import { unitsOf } from '../work.js';

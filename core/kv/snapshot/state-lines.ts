@@ -1,6 +1,6 @@
 /**
  * Writes and parses single lines of a snapshot, for `SnapshotCursor`, `SnapshotRestorer` and backups. docs/files.md has
- * examples.
+ * examples. The lines of sessions are in `session-lines.ts`, and those of users in `auth-lines.ts`.
  *
  * Each line is a JSON object. The first line, the head, has the revision and the size of the sections. The current keys
  * follow, then the older versions, their times, the sessions, the leases, the users and the members. Equal states have
@@ -9,30 +9,26 @@
 import { deadlineOf, encodeDeadline, isDeadline } from '../../api/reserved.js';
 import { ALARM_FIELDS, type Alarm } from '../alarms.js';
 import { decodeAuthLine, type AuthLine } from './auth-lines.js';
+import { decodeSession } from './session-lines.js';
 import { decodeEpochs, encodeEpochs, type Epochs } from '../epoch.js';
-import { isRefusalCode } from '../../api/errors.js';
 import * as fields from '../text/json-fields.js';
 import { MEMBER_FIELDS, type Member } from '../members.js';
 import { isTombstone, tombstone } from '../data/item.js';
 import {
-  asCount,
   asInt64,
   asObject,
   readBytes,
   readCount,
   readFlag,
   encodeInt64,
-  readList,
   Malformed,
   readOptionalCount,
   parseObject,
-  readString,
   type JsonObject,
 } from '../text/json-readers.js';
 import { COUNT, parseCount, createPairParser, POSITIVE, TEXT } from '../text/fast-parser.js';
-import type { Answer, StoredAnswer } from '../sessions/stored-answer.js';
-import { OUTSTANDING_MAX, type Session, type SessionState } from '../sessions/session-table.js';
-import { NO_LEASE, type LeaseId, type Pair, type RefusalCode, type LeaseView } from '../types.js';
+import type { SessionState } from '../sessions/session-table.js';
+import { NO_LEASE, type LeaseId, type Pair, type LeaseView } from '../types.js';
 import type { Stamp } from '../data/timeline.js';
 import { parseTime, timeField } from '../text/time.js';
 
@@ -103,8 +99,9 @@ export function encodeHead(head: StateHead): string {
   return `{"state":{${HEAD_CODEC.write(isImplied ? { ...head, nextCompact: undefined } : head)}}}`;
 }
 
+/** Encodes a pair without a sub-revision, as backups and archives store it. The line is read back with `sub` 0. */
 export function keyLine(pair: Pair): string {
-  return encodeCurrentKey(pair, 0);
+  return encodeCurrentKey(pair, /* sub */ 0);
 }
 
 /** `sub`, the sub-revision, orders the changes within one revision. The line omits `sub` if the value is 0. */
@@ -137,31 +134,6 @@ function encodeLeaseField(lease: LeaseId): string {
 function decodeLeaseField(json: JsonObject): LeaseId {
   if (json['expires'] !== undefined) return encodeDeadline(EXPIRES.read(json, 0));
   return json['lease'] === undefined ? NO_LEASE : asInt64(json['lease'], 'lease');
-}
-
-/**
- * A stored answer is a list: the sequence number, the checksum of the request, and then a revision ([12,7,40]),
- * a refusal ([13,7,"duplicate-key"]), or a revision with delete counts and compare results ([14,7,41,[3],[true]]).
- * After the revision, a grant has the id and the time to live of its lease ([15,7,41,99,60]), and an alarm or a
- * `modify` one number.
- */
-export function encodeSession(session: Session): string {
-  const answers = [...session.answers].sort(([a], [b]) => a - b).map(encodeAnswer);
-  const opened = session.opened === session.session ? '' : `"opened":${session.opened},`;
-  const owner = session.owner === undefined ? '' : `"owner":${JSON.stringify(session.owner)},`;
-  return (
-    `{"session":${session.session},${opened}${owner}"active":${session.lastActivity},` +
-    `"low":${session.lowestAwaited},"answers":[${answers.join(',')}]}`
-  );
-}
-
-function encodeAnswer([sequence, { sum, answer }]: readonly [number, StoredAnswer]): string {
-  if (typeof answer === 'number') return `[${sequence},${sum},${answer}]`;
-  if (typeof answer === 'string') return `[${sequence},${sum},"${answer}"]`;
-  const { revision, value, ttl, counts = [], branches = [] } = answer;
-  if (value !== undefined)
-    return `[${sequence},${sum},${revision},${encodeInt64(value)}${ttl === undefined ? '' : `,${ttl}`}]`;
-  return `[${sequence},${sum},${revision},[${counts.join(',')}],[${branches.join(',')}]]`;
 }
 
 export function encodeLease({ lease, ttl, granted }: LeaseView): string {
@@ -204,6 +176,8 @@ export function parseJsonLine(text: string): StateLine {
   if (json['session'] !== undefined) return { kind: 'session', session: decodeSession(json) };
   const auth = decodeAuthLine(json);
   if (auth !== null) return auth;
+
+  // Only members remain. A line of an unknown kind throws `Malformed` here, because it lacks the fields of a member.
   const member = MEMBER_CODEC.read(json, 0);
   return { kind: 'member', node: readCount(json, 'member'), member };
 }
@@ -217,18 +191,26 @@ const parsePair = createPairParser(
 function parsePlainKeyLine(text: string): Extract<StateLine, { kind: 'key' }> | null {
   const found = parsePair(text);
   if (found === null) return null;
+
   const { key, value, after } = found;
-  const createRevision = parseCount(after[1]);
-  const modRevision = parseCount(after[2]);
-  const version = parseCount(after[3]);
-  const deadlineMs = after[5] === undefined ? null : parseTime(after[5]);
-  if (deadlineMs === -1) return null;
-  const lease = deadlineMs === null ? parseCount(after[4]) : encodeDeadline(deadlineMs);
-  const sub = parseCount(after[6]);
-  // `parseCount` returns -1 for a number above 2^53 - 1. The general parser handles that case, and revision 0.
+  // `after` has the groups of the regular expression above.
+  const { 1: create, 2: mod, 3: versionDigits, 4: leaseId, 5: expires, 6: subDigits } = after;
+  const createRevision = parseCount(create);
+  const modRevision = parseCount(mod);
+  const version = parseCount(versionDigits);
+  const lease = expires === undefined ? parseCount(leaseId) : parseExpires(expires);
+  const sub = parseCount(subDigits);
+
+  // -1 means a number above 2^53 - 1, or an invalid time. The general parser handles these cases, and revision 0.
   if (createRevision < 0 || modRevision < 1 || version < 0 || lease < 0 || sub < 0) return null;
   const pair = { key, value, createRevision, modRevision, version, lease };
   return { kind: 'key', pair, sub };
+}
+
+/** Returns the field `lease` of a pair that expires at this time, or -1 if the time is invalid. */
+function parseExpires(text: string): number {
+  const deadlineMs = parseTime(text);
+  return deadlineMs < 0 ? -1 : encodeDeadline(deadlineMs);
 }
 
 function decodeHead(json: JsonObject): StateHead {
@@ -263,21 +245,6 @@ function readModRevision(json: JsonObject): number {
   return revision;
 }
 
-function decodeSession(json: JsonObject): SessionState {
-  const answers = readList(json, 'answers').map(decodeStoredAnswer);
-  if (answers.length > OUTSTANDING_MAX) throw new Malformed('has too many answers');
-  if (new Map(answers).size < answers.length) throw new Malformed('has two answers to one write');
-  const session = readCount(json, 'session');
-  return {
-    session,
-    opened: readOptionalCount(json, 'opened', session),
-    lastActivity: readCount(json, 'active'),
-    lowestAwaited: readCount(json, 'low'),
-    answers,
-    owner: json['owner'] === undefined ? undefined : readString(json, 'owner'),
-  };
-}
-
 function decodeLease(json: JsonObject): LeaseView {
   const lease = {
     lease: asInt64(json['lease'], 'lease'),
@@ -287,43 +254,4 @@ function decodeLease(json: JsonObject): LeaseView {
   if (lease.lease === NO_LEASE || lease.ttl === 0)
     throw new Malformed('has a lease with id or "ttl" 0');
   return lease;
-}
-
-function decodeStoredAnswer(value: unknown): readonly [number, StoredAnswer] {
-  if (!Array.isArray(value)) throw new Malformed('has an answer that is not a list');
-  const [sequence, sum, ...answer] = value as readonly unknown[];
-  return [
-    asCount(sequence, 'sequence'),
-    { sum: asCount(sum, 'sum'), answer: decodeAnswer(answer) },
-  ];
-}
-
-function decodeAnswer([revisionOrCode, ...rest]: readonly unknown[]): Answer {
-  if (typeof revisionOrCode === 'string') return decodeRefusalCode(revisionOrCode);
-  const revision = asCount(revisionOrCode, 'revision');
-  if (rest.length === 0) return revision;
-  if (!rest.some(Array.isArray)) {
-    const [value, ttl] = rest;
-    const summary = { revision, value: asInt64(value, 'value') };
-    return ttl === undefined ? summary : { ...summary, ttl: asCount(ttl, 'ttl') };
-  }
-  const [counts, branches] = rest;
-  if (!Array.isArray(counts) || !Array.isArray(branches)) {
-    throw new Malformed('has an answer without its counts and branches');
-  }
-  return {
-    revision,
-    counts: counts.map((count) => asCount(count, 'count')),
-    branches: branches.map(decodeBranch),
-  };
-}
-
-function decodeBranch(value: unknown): boolean {
-  if (typeof value !== 'boolean') throw new Malformed('has a branch that is not true or false');
-  return value;
-}
-
-function decodeRefusalCode(text: string): RefusalCode {
-  if (isRefusalCode(text)) return text;
-  throw new Malformed('has an answer with an unknown code');
 }

@@ -12,6 +12,7 @@ import {
   applyKeysOnly,
   type Selection,
 } from './range-selection.js';
+import type { Handle } from '../data/slabs.js';
 import { bytesOfPair, type StoredPair } from '../data/stored-pair.js';
 import type { ByteString, Pair, Range, RangeProgress, RangeResult } from '../types.js';
 import type { Steps } from '../work.js';
@@ -53,7 +54,10 @@ interface Scan {
 }
 
 export class RangeCursor {
-  /** Versions that are visible at this revision stay in memory while the cursor is open. */
+  /**
+   * While a cursor is open, `History` keeps the versions that are visible from its oldest to its newest revision. A
+   * snapshot needs such a span. A range reads only one revision, so here the two are equal.
+   */
   readonly oldestRevision: number;
   readonly newestRevision: number;
   readonly #headerRevision: number;
@@ -75,14 +79,13 @@ export class RangeCursor {
   ) {
     const { progress } = range;
     const revision = asOf === NEWEST ? keyspace.revision : asOf;
-    this.oldestRevision = this.newestRevision = revision;
+    this.oldestRevision = revision;
+    this.newestRevision = revision;
     this.#headerRevision = progress?.revision ?? keyspace.revision;
     this.#partCount = progress?.messages ?? 0;
     this.#onClose = onClose;
-    const mayCount = progress === undefined && !isApplying;
-    // The response reports the total count. If the index gives that count cheaply, the scan can stop at the limit.
-    const count = mayCount ? keyspace.countAsOf(range, revision, KEYS_PER_PART) : null;
-    const position = progress ?? { nextKey: range.key, sent: 0, counted: 0, count };
+
+    const position = progress ?? startPosition(keyspace, range, revision, isApplying);
     this.#scan = needsSelection(range)
       ? new SelectingScan(keyspace, range, revision, position)
       : new KeyOrderScan(keyspace, range, revision, position);
@@ -120,6 +123,21 @@ export class RangeCursor {
     this.#isOpen = false;
     this.#onClose(this);
   }
+}
+
+/**
+ * The response reports the total count. If the index gives that count cheaply, the scan can stop at the limit.
+ * Otherwise the count is null, and the scan counts the keys itself. A resumed read takes the count from its `progress`.
+ */
+function startPosition(
+  keyspace: Keyspace,
+  range: Range,
+  revision: number,
+  isApplying: boolean,
+): ScanPosition {
+  // `countAsOf` subtracts the logged changes from the present count, and is valid only between two revisions.
+  const count = isApplying ? null : keyspace.countAsOf(range, revision, KEYS_PER_PART);
+  return { nextKey: range.key, sent: 0, counted: 0, count };
 }
 
 /** Walks through the range once, and returns the pairs as it finds them. */
@@ -175,6 +193,30 @@ class KeyOrderScan implements Scan {
   }
 }
 
+/** A `SelectingScan` goes through these phases once for each pass. */
+type Phase = Idle | Selecting | Sending;
+
+/** The next part begins a pass. */
+interface Idle {
+  readonly kind: 'idle';
+}
+
+/** Each part does one step of the pass. */
+interface Selecting {
+  readonly kind: 'selecting';
+  readonly pass: Steps<Selection>;
+}
+
+/** Each part returns some of the pairs that the pass has selected. */
+interface Sending {
+  readonly kind: 'sending';
+  readonly selection: Selection;
+  /** How many items of the selection were returned. */
+  taken: number;
+}
+
+const IDLE: Idle = { kind: 'idle' };
+
 /**
  * Reads a range that is sorted or filtered. It selects the next pairs in a pass through the whole range, returns them,
  * and begins another pass. So a long response costs several passes, but no more memory. During a pass the parts are
@@ -187,10 +229,7 @@ class SelectingScan implements Scan {
   readonly #asOf: number;
   #sent: number;
   #lastSent: StoredPair | undefined;
-  #pass: Steps<Selection> | null = null;
-  #selection: Selection | null = null;
-  /** How many items of the selection were returned. */
-  #taken = 0;
+  #phase: Phase = IDLE;
 
   constructor(keyspace: Keyspace, range: Range, asOf: number, { nextKey, sent }: ScanPosition) {
     this.#keyspace = keyspace;
@@ -207,14 +246,11 @@ class SelectingScan implements Scan {
   }
 
   next(keysPerPart: number, pairsPerPass: number): Part {
-    const selection = (this.#selection ??= this.#continuePass(keysPerPart, pairsPerPass));
-    if (selection === null) return { pairs: [], more: false, count: 0, isLast: false };
-    const { items, more, count } = selection;
-    const pairs = this.#take(selection, keysPerPart);
-    const isUsedUp = this.#taken === items.length;
-    if (isUsedUp) this.#selection = null;
-    const isLast = isUsedUp && (!more || this.#pairsLeft === 0);
-    return { pairs, more: isLast && more, count, isLast };
+    // One call may go through all three phases.
+    if (this.#phase.kind === 'idle') this.#beginPass(pairsPerPass);
+    if (this.#phase.kind === 'selecting') this.#continuePass(this.#phase, keysPerPart);
+    if (this.#phase.kind === 'sending') return this.#sendPart(this.#phase, keysPerPart);
+    return { pairs: [], more: false, count: 0, isLast: false };
   }
 
   get #pairsLeft(): number {
@@ -222,34 +258,42 @@ class SelectingScan implements Scan {
     return limit === 0 ? Infinity : Math.max(0, limit - this.#sent);
   }
 
-  /** Does one step of a pass. Returns null if the pass is not finished. */
-  #continuePass(keysPerPart: number, pairsPerPass: number): Selection | null {
+  #beginPass(pairsPerPass: number): void {
     const size = Math.min(this.#pairsLeft, pairsPerPass);
-    this.#pass ??= select(this.#keyspace, this.#range, {
-      at: this.#asOf,
-      after: this.#lastSent,
-      size,
-    });
-    this.#keyspace.counter.beginSlice(keysPerPart * SELECTING_FACTOR);
-    const step = this.#pass.next();
-    if (step.done !== true) return null;
-    this.#pass = null;
-    this.#taken = 0;
-    return step.value;
+    const query = { at: this.#asOf, after: this.#lastSent, size };
+    this.#phase = { kind: 'selecting', pass: select(this.#keyspace, this.#range, query) };
   }
 
-  #take({ items }: Selection, keysPerPart: number): Pair[] {
+  #continuePass({ pass }: Selecting, keysPerPart: number): void {
+    this.#keyspace.counter.beginSlice(keysPerPart * SELECTING_FACTOR);
+    const step = pass.next();
+    if (step.done === true) this.#phase = { kind: 'sending', selection: step.value, taken: 0 };
+  }
+
+  #sendPart(sending: Sending, keysPerPart: number): Part {
+    const { items, more, count } = sending.selection;
+    const pairs = this.#take(sending, keysPerPart);
+    if (sending.taken < items.length) return { pairs, more: false, count, isLast: false };
+
+    this.#phase = IDLE;
+    const isLast = !more || this.#pairsLeft === 0;
+    return { pairs, more: isLast && more, count, isLast };
+  }
+
+  #take(sending: Sending, keysPerPart: number): Pair[] {
+    const { items } = sending.selection;
+    const end = Math.min(items.length, sending.taken + keysPerPart);
     const pairs: Pair[] = [];
     let bytes = 0;
-    for (const item of items.slice(this.#taken, this.#taken + keysPerPart)) {
-      this.#lastSent = selectedPair(this.#keyspace, item, this.#asOf);
+    for (let at = sending.taken; at < end && bytes < BYTES_PER_PART; at++) {
+      this.#lastSent = selectedPair(this.#keyspace, items[at] as Handle, this.#asOf);
       const pair = applyKeysOnly(this.#lastSent, this.#range);
       pairs.push(pair);
       bytes += bytesOfPair(pair);
-      if (bytes >= BYTES_PER_PART) break;
     }
+
     this.#keyspace.counter.total += pairs.length;
-    this.#taken += pairs.length;
+    sending.taken += pairs.length;
     this.#sent += pairs.length;
     return pairs;
   }

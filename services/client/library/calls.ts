@@ -1,6 +1,8 @@
 /**
  * The I/O around the pure state machine `ClientSession`. `Calls` gives the state machine a clock, a timer and a
  * connection (`Link`), and turns the results into promises. Its own life cycle is a `Phase`.
+ *
+ * The methods come in this order: calls and their login, watches, closing, results, events and the timer, dialling.
  */
 import { once, setMaxListeners } from 'node:events';
 // The global `performance` is a getter, which costs time at each call.
@@ -77,7 +79,7 @@ export interface CallSettings {
   readonly onMessage?: MessageReader;
   /** The identity for which the call is made. The default is the user of this client. */
   readonly caller?: Caller;
-  /** Whether the call has waited for the first login. `close` waits for such a call, and must not refuse it. */
+  /** Only `#callEarly` sets this, and explains why. */
   readonly isEarly?: boolean;
 }
 
@@ -105,15 +107,18 @@ type Attempt = { -readonly [Name in keyof CallSettings]: CallSettings[Name] };
 /** The time that a call has left after a new login. With a `requestId`, the write may have happened under this id. */
 export type Retry = Pick<CallSettings, 'timeoutMs' | 'requestId'>;
 
+/** Lets a call wait for a login (`login-queue.ts`). */
+interface LoginWait {
+  /** Resolves with false if the timeout or the signal ends the wait. Rejects if the login fails. */
+  wait(timeoutMs: number, signal: CancelSignal | undefined): Promise<boolean>;
+}
+
 /** The user of a client (`login.ts`). */
 export interface UserLogin {
   /** The auth token is undefined while authentication is not enabled. */
   readonly token: string | undefined;
-  /** Calls must wait for the first login (`login-queue.ts`). It is null when that has succeeded. */
-  readonly first: {
-    /** Resolves with false if the timeout or the signal ends the wait. Rejects if the login fails. */
-    wait(timeoutMs: number, signal: CancelSignal | undefined): Promise<boolean>;
-  } | null;
+  /** Calls must wait for the first login. It is null when that has succeeded. */
+  readonly first: LoginWait | null;
   /**
    * Calls `send` with the token. If the login has expired, it logs in again and retries, at most `loginsMax` times.
    * The timeout and the signal also cover these logins. Otherwise a keep-alive could wait beyond the end of its lease.
@@ -190,8 +195,7 @@ export class Calls {
   readonly #session: ClientSession;
   /** The default timeout of a call. */
   readonly timeoutMs: number;
-  /** Without a login, requests are anonymous unless their settings name a caller. */
-  login: UserLogin | null = null;
+  #login: UserLogin | null = null;
 
   #phase: Phase = { name: 'open' };
   #connection: Connection = { name: 'down' };
@@ -202,7 +206,7 @@ export class Calls {
   readonly #waiters = new IdMap<Waiter>();
   readonly #watchListeners = new IdMap<WatchListener>();
   readonly #connectWaits = new Set<ConnectWait>();
-  /** The pending calls that began before the first login. */
+  /** The pending calls of `#callEarly`. */
   readonly #earlyCalls = new Set<Promise<unknown>>();
 
   /** The calls of this turn of the event loop. The session gets these calls as one event, before any other event. */
@@ -249,6 +253,16 @@ export class Calls {
     });
   }
 
+  /** Without a login, requests are anonymous unless their settings name a caller. */
+  get login(): UserLogin | null {
+    return this.#login;
+  }
+
+  /** Call this before the first call. The constructor cannot take the login, because a `Login` needs its `Calls`. */
+  useLogin(login: UserLogin): void {
+    this.#login = login;
+  }
+
   /** It is aborted when the client begins to close. */
   get closing(): AbortSignal {
     return this.#announcements.closing.signal;
@@ -285,13 +299,31 @@ export class Calls {
     settings: CallSettings,
     convert: (done: Done) => Result,
   ): Promise<Result> {
-    const { login } = this;
+    const login = this.#login;
     if (login === null || settings.caller !== undefined) {
       return this.#enqueueCall(request, settings, convert);
     }
     if (login.first === null) return this.#callWithToken(login, request, settings, convert);
+    return this.#callEarly(login, login.first, request, settings, convert);
+  }
+
+  /**
+   * An *early call* begins before the first login has succeeded. It has no `Waiter` until then, but `close` must treat
+   * it like any other call that has begun:
+   * 1. A program calls `put` on a new client, and then `close` at once.
+   * 2. Draining would find no waiter for the put. So it first waits for `#earlyCalls`.
+   * 3. The login succeeds. The draining client would refuse the put as a new call. So `isEarly` lets it pass.
+   */
+  #callEarly<Result>(
+    login: UserLogin,
+    firstLogin: LoginWait,
+    request: EncodedRequest,
+    settings: CallSettings,
+    convert: (done: Done) => Result,
+  ): Promise<Result> {
     if (!this.#acceptsAllCalls()) return Promise.reject(notSentError('closed', settings.requestId));
-    const call: Promise<Result> = this.waitForLogin(login.first, settings)
+
+    const call: Promise<Result> = this.waitForLogin(firstLogin, settings)
       .then((timeoutMs) =>
         this.#callWithToken(login, request, { ...settings, timeoutMs, isEarly: true }, convert),
       )
@@ -302,17 +334,19 @@ export class Calls {
 
   /** Resolves with the milliseconds that the call has left. */
   async waitForLogin(
-    queue: NonNullable<UserLogin['first']>,
+    queue: LoginWait,
     settings: Pick<CallSettings, 'timeoutMs' | 'requestId' | 'signal'>,
   ): Promise<number> {
     const { signal, requestId } = settings;
     const timeoutMs = settings.timeoutMs > 0 ? settings.timeoutMs : this.timeoutMs;
     const endsAt = performance.now() + timeoutMs;
+
     try {
       if (await queue.wait(timeoutMs, signal)) return Math.max(1, endsAt - performance.now());
     } catch (error) {
       throw error instanceof RelevoError ? withRequestId(error, requestId) : error;
     }
+
     if (signal?.aborted) throw notSentError('cancelled', requestId);
     const text = 'the client was not logged in before the timeout; nothing happened: try again';
     throw this.explainTimeout(
@@ -343,13 +377,10 @@ export class Calls {
   ): Promise<Result> {
     const { timeoutMs, minRevision, requestId, signal, onMessage, caller } = settings;
     if (signal?.aborted) return Promise.reject(notSentError('cancelled', requestId));
-    if (
-      !this.#acceptsAllCalls() &&
-      !settings.isEarly &&
-      !RELEASE_METHODS.includes(request.method)
-    ) {
-      return Promise.reject(notSentError('closed', requestId));
-    }
+    const isAccepted =
+      this.#acceptsAllCalls() || settings.isEarly || RELEASE_METHODS.includes(request.method);
+    if (!isAccepted) return Promise.reject(notSentError('closed', requestId));
+
     const callId = (this.#lastCallId += 1);
     const streams = onMessage !== undefined;
     const call = {
@@ -365,6 +396,7 @@ export class Calls {
     };
     const inbox = streams ? new StreamInbox(onMessage) : null;
     const onAbort = signal ? this.#cancelOn(signal, callId) : null;
+
     // This comes last, so that a call is not sent if its settings throw.
     this.#queueCall(call);
     return new Promise<Result>((resolve, reject) => {
@@ -524,9 +556,15 @@ export class Calls {
     void this.#chooseAwaitedCalls(this.#phase);
   }
 
-  /** Early calls may have no waiter yet, so they must end first. Streams are left out, because they may never end. */
+  /**
+   * Waits for all early calls, and then chooses among the other calls. It leaves out two kinds:
+   * - A stream, because it may never end.
+   * - A call that waits for a new login, because it has no waiter. Its retry is refused like a new call, with the
+   *   outcome `unknown` if an earlier attempt may have been applied.
+   */
   async #chooseAwaitedCalls({ awaited, onDrained }: Draining): Promise<void> {
     if (this.#earlyCalls.size > 0) await Promise.allSettled(this.#earlyCalls);
+
     for (const waiter of this.#waiters.values()) if (waiter.inbox === null) awaited.add(waiter);
     if (awaited.size === 0) onDrained();
   }
@@ -573,9 +611,11 @@ export class Calls {
   #settle(callId: number, settlement: Settlement): void {
     const waiter = this.#waiters.get(callId);
     if (this.#watchListeners.has(callId)) this.#queueWatchEvent(callId, toWatchEvent(settlement));
+
     // A successful result is deferred until the caller has processed all messages.
     if (waiter === undefined || waiter.inbox?.deferResult(settlement) === true) return;
     this.#removeWaiter(callId, waiter);
+
     if (settlement.outcome !== 'ok') {
       const { code, outcome, message, requestId } = settlement;
       const id = requestId === null ? undefined : formatRequestId(requestId);
@@ -606,9 +646,16 @@ export class Calls {
     this.#armTimer();
   }
 
-  /** Tells the session about the new calls and about a sleep, which precede the current event. Returns the time. */
+  /**
+   * Tells the session about the new calls and about a sleep, which precede the current event. Returns the time.
+   * Without the first step, an event could overtake its call:
+   * 1. A program makes a call, which waits in `#newCalls`, and aborts its signal in the same turn.
+   * 2. The session ignores `cancel` for a call that it does not know. Then it gets the call, and sends it.
+   */
   #catchUp(): number {
+    // This comes back here through `#handle`, but only once, because `#newCalls` is empty by then.
     this.#flushNewCalls();
+
     const now = performance.now();
     const clockOffsetMs = Date.now() - now;
     if (hasSlept(this.#clockOffsetMs, clockOffsetMs)) this.#session.handle({ type: 'woke' }, now);
@@ -616,10 +663,14 @@ export class Calls {
     return now;
   }
 
-  /** An early tick does no harm, so the current timer is replaced only if it would fire too late. */
+  /**
+   * An early tick does no harm, so the current timer is replaced only if it would fire too late. A closed session has
+   * the deadline Infinity, so it gets no timer.
+   */
   #armTimer(): void {
     const deadline = this.#session.deadline();
     if (deadline >= this.#timerAt) return;
+
     clearTimeout(this.#timer);
     this.#timerAt = deadline;
     const waitMs = Math.min(TIMER_MS_MAX, Math.max(0, Math.ceil(deadline - performance.now())));
@@ -676,13 +727,22 @@ export class Calls {
     for (const wait of this.#connectWaits) wait.onConnected();
   }
 
+  /**
+   * Reports the loss to the session, unless the session leaves the link by itself first:
+   * 1. The computer wakes from a sleep, and the first event is the loss of the old link.
+   * 2. `#catchUp` reports the sleep. The session hangs up, and dials a new link.
+   * 3. The session would take `lost` for the loss of the new link. It would dial again, and never close that link.
+   */
   #loseConnection(reason: string, rejected: boolean): void {
     const down: Connection = { name: 'down' };
     this.#connection = down;
+
     const now = this.#catchUp();
-    // After a sleep, the session has just dialled again. If it took that link for lost, nothing would close the link.
-    if (this.#connection === down) this.#session.handle({ type: 'lost', reason, rejected }, now);
+    // `#hangUp` and `#dial` each store a new object.
+    const hasSessionLeftLink = this.#connection !== down;
+    if (!hasSessionLeftLink) this.#session.handle({ type: 'lost', reason, rejected }, now);
     this.#armTimer();
+
     for (const wait of this.#connectWaits) wait.onLost(reason, rejected);
   }
 

@@ -164,7 +164,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     const { timeoutMs = SESSION_DEFAULTS.timeoutMs, user } = options;
     const calls = new Calls(addresses, transport, timeoutMs);
     this.#login = user === undefined ? null : new Login(user, calls);
-    calls.login = this.#login;
+    if (this.#login !== null) calls.useLogin(this.#login);
     this.#calls = calls;
     this.lease = new LeaseCalls(calls);
     this.auth = new AuthCalls(calls);
@@ -210,8 +210,8 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   ): Promise<Relevo> {
     const { timeoutMs, user, token, signal } = options;
     const relevo = new Relevo(endpoints, { timeoutMs, user }, transport);
-    if (token !== undefined)
-      relevo.#calls.login ??= { token, first: null, withToken: (send) => send(token, null) };
+    if (token !== undefined && user === undefined)
+      relevo.#calls.useLogin({ token, first: null, withToken: (send) => send(token, null) });
     return relevo.#connect(signal);
   }
 

@@ -17,7 +17,7 @@ export { transferLeadership, type MemberChange, type Transfer } from './library/
 export { ONCE } from './session/session-types.js';
 export { hasCode } from './library/error.js';
 export { completeResponse, keysOfLease, type Read } from './library/large-responses.js';
-export { parseRequestId } from './library/results.js';
+export { parseRequestId } from './library/request-id.js';
 export { endOfPrefix } from './library/requests.js';
 export {
   networkTransport,

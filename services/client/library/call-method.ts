@@ -11,9 +11,9 @@ import { encodeRequest } from '../session/encoded-request.js';
 import { ONCE } from '../session/session-types.js';
 import { checkTimeout } from './durations.js';
 import { completeResponse, type Read } from './large-responses.js';
+import { parseRequestId } from './request-id.js';
 import {
   decodeResponse,
-  parseRequestId,
   toMetadata,
   type Done,
   type MethodResult,

@@ -20,7 +20,8 @@ import { IdMap } from '#core/collections/id-map.js';
 import { sleepUnlessAborted, TIMER_MS_MAX } from '#runtime/timers/timers.js';
 import { ConnectWait } from './connect-wait.js';
 import { hasCode, RelevoError } from './error.js';
-import { formatRequestId, type Done } from './results.js';
+import { formatRequestId } from './request-id.js';
+import type { Done } from './results.js';
 import { Inbox } from '../session/inbox.js';
 import { ClientSession } from '../session/session.js';
 import {

@@ -1,7 +1,7 @@
 /** Implements `client.history`. etcd's API has no such request, so a watch from an old revision replays the changes. */
 import type { Calls } from './calls.js';
 import { RelevoError } from './error.js';
-import { toDeleteChange, toPutChange } from './results.js';
+import { toDeleteChange, toPutChange } from './pairs.js';
 import type { Change, Data, GetResult, HistoryOptions, KeyHistory } from './types.js';
 import { Watch } from './watch.js';
 

@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import process from 'node:process';
 import { quoteText } from '#core/text/safe-text.js';
-import { decodeUtf8 } from './results.js';
+import { decodeUtf8 } from './utf8.js';
 import type { Pair } from './types.js';
 
 /** Returns the value of this process's lock keys, such as `web-1 pid 1234`. */

@@ -19,7 +19,7 @@ import {
   type LockOptions,
   type Ownership,
 } from './ownership.js';
-import { describeKey } from './results.js';
+import { describeKey } from './utf8.js';
 import { KEYSPACE_SIGNATURES } from './signatures.js';
 import type {
   CallOptions,

@@ -7,7 +7,6 @@ import { checkArguments } from './argument-checks.js';
 import { RelevoError } from './error.js';
 import { keysOfLease } from './large-responses.js';
 import { normalizeLeaseId } from './requests.js';
-import { withJsonLease } from './results.js';
 import { LEASE_SIGNATURES } from './signatures.js';
 import type {
   CallOptions,
@@ -183,4 +182,14 @@ export class LeaseCalls {
     }
     return leases.map(({ lease, ttl }) => withJsonLease({ lease, ttl }));
   }
+}
+
+/**
+ * `JSON.stringify` throws for a bigint. So if the result's lease id is a bigint, this adds a `toJSON` that writes the
+ * id as text.
+ */
+function withJsonLease<Result extends { readonly lease?: LeaseId }>(result: Result): Result {
+  if (typeof result.lease !== 'bigint') return result;
+  const value = (): object => ({ ...result, lease: String(result.lease) });
+  return Object.defineProperty(result, 'toJSON', { value });
 }

@@ -9,7 +9,7 @@ import type { Calls, CallSettings, CancelSignal, Retry, UserLogin } from './call
 import type { RequestId } from '../session/session-types.js';
 import { hasCode, RelevoError } from './error.js';
 import { LoginQueue } from './login-queue.js';
-import { parseRequestId } from './results.js';
+import { parseRequestId } from './request-id.js';
 import type { User } from './types.js';
 
 /** The login request is explicitly anonymous, so that `Calls` does not add the expired token. */

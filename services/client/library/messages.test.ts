@@ -16,7 +16,7 @@ import {
 import { MemoryNode } from '../cli/testing/memory-node.js';
 import { encodeRequest, Relevo, RelevoError, type Compare, type Txn } from '../index.js';
 import { endOfPrefix, toKeyRange, normalizeLeaseId, putRequest, txnRequest } from './requests.js';
-import { parseRequestId } from './results.js';
+import { parseRequestId } from './request-id.js';
 import { AgreeingServer } from '../testing/library-methods.js';
 import { sized } from '#testing/jest/size.js';
 import { anyCharacter } from '#testing/jest/any-character.js';

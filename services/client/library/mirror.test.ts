@@ -4,7 +4,7 @@ import { jest } from '@jest/globals';
 import { MemoryNode } from '../cli/testing/memory-node.js';
 import { withSteppedClock } from '../cli/testing/stepped-clock.js';
 import { Relevo, RelevoError, type Changes, type Watcher } from '../index.js';
-import { toDeleteChange } from './results.js';
+import { toDeleteChange } from './pairs.js';
 
 let node: MemoryNode;
 let relevo: Relevo;

@@ -7,7 +7,7 @@ import { performance } from 'node:perf_hooks';
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { Freshness } from '../session/freshness.js';
 import { RelevoError } from './error.js';
-import { toDeleteChange, toPutChange } from './results.js';
+import { toDeleteChange, toPutChange } from './pairs.js';
 import type { CallOptions, Change, Data, Keys, Pair, RangeResult } from './types.js';
 
 /** The pause before the keys are read again is random, because a restore ends the watches of all programs at once. */

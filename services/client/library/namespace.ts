@@ -8,7 +8,7 @@ import { Keyspace } from './keyspace.js';
 import type { Leases } from './leases.js';
 import type { ClientLocks } from './ownership.js';
 import { toWireBytes, endOfPrefix, toKeyRange, toSelector } from './requests.js';
-import { toDeleteChange, toPutChange, withKey } from './results.js';
+import { toDeleteChange, toPutChange, withKey } from './pairs.js';
 import { KEYS_SIGNATURES } from './signatures.js';
 import type {
   Change,

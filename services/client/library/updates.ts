@@ -12,7 +12,7 @@ import { Deadline } from './deadline.js';
 import { RelevoError } from './error.js';
 import { toFullKey } from './full-keys.js';
 import { modifyRequest, type Modification } from './requests.js';
-import { describeKey } from './results.js';
+import { describeKey } from './utf8.js';
 import { isValue } from './signatures.js';
 import type {
   Compare,

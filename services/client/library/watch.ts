@@ -15,14 +15,8 @@ import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import type { Calls, OpenWatch } from './calls.js';
 import { hasCode, RelevoError } from './error.js';
 import { toKeyRange } from './requests.js';
-import {
-  decodeResponse,
-  toDeleteChange,
-  toPutChange,
-  toPair,
-  requireRevision,
-  malformedResponseError,
-} from './results.js';
+import { toDeleteChange, toPutChange, toPair } from './pairs.js';
+import { decodeResponse, requireRevision, malformedResponseError } from './results.js';
 import type { Change, Changes, KeySelector, Watcher, WatchOptions } from './types.js';
 
 interface ReceivedMessage {

@@ -3,7 +3,7 @@ import { hasCode, type LeaseId } from '../../index.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { bytesJson } from '../../library/results.js';
+import { bytesJson } from '../../library/utf8.js';
 import { parseArgument, parseLeaseId, parseWholeSeconds } from '../option-values.js';
 import { withSubcommands, type Actions } from '../subcommands.js';
 import { reportWritten } from '../output/results.js';

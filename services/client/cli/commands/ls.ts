@@ -6,7 +6,7 @@ import { formatBytes } from '../output/bytes.js';
 import { NO_LIMIT, readLevel, readPages, type Folder } from '../pages.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { bytesJson } from '../../library/results.js';
+import { bytesJson } from '../../library/utf8.js';
 import { pairJson } from '../output/results.js';
 import { formatSource } from '../output/source.js';
 import { describeTimesLeft } from '../output/time-left.js';

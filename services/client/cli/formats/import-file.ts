@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { parseStateLine } from '#core/kv/index.js';
 import { toUtf8 } from '#runtime/text/encoding.js';
-import { decodeUtf8 } from '../../library/results.js';
+import { decodeUtf8 } from '../../library/utf8.js';
 import { BackupReader, tryRead } from '../backup/backup-reader.js';
 import { EtcdSnapshotFile } from '../backup/etcd-snapshot-file.js';
 import { readHead, withPlainFile } from '../backup/plain-file.js';

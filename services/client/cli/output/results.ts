@@ -2,7 +2,7 @@
 import type { Change, Pair, Served, Written } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { bytesJson } from '../../library/results.js';
+import { bytesJson } from '../../library/utf8.js';
 import { formatSource } from './source.js';
 
 /**

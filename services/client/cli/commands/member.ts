@@ -119,10 +119,12 @@ async function addToEtcd(
       'a member of etcd needs a name and a peer URL, as in: member add dee http://10.0.0.4:2380',
     );
   }
+
   const isAlreadyLearner = before.members.some((each) => each.address === address && each.learner);
   const after = isAlreadyLearner
     ? before
     : await changeMember(invocation, before, { action: 'add', id: 0, address });
+
   // etcd learns the name only when the member has started.
   const id = after.members.find((each) => each.address === address)?.id ?? name;
   const peers = after.members.flatMap((each) => {
@@ -154,29 +156,55 @@ async function update(invocation: Invocation, args: MemberArguments): Promise<Me
   return changeMember(invocation, before, { action: 'update', id, address: args.address });
 }
 
+/** The node of `replace`. Its state tells how far an interrupted run has come. */
+interface ReplacedNode {
+  readonly state: 'voter' | 'removed' | 'learner';
+  readonly id: number;
+  readonly name: string;
+  readonly address: string;
+}
+
 /** Removes a node, adds it again as a learner, and promotes it. It skips the steps that an interrupted run has done. */
-async function replace(
-  invocation: Invocation,
-  { node, waitMs }: MemberArguments,
-): Promise<MemberList> {
+async function replace(invocation: Invocation, args: MemberArguments): Promise<MemberList> {
   const before = await readCommitted(invocation);
   if (before.overEtcd) {
     throw new PreconditionFailed(
       'a member of etcd cannot keep its id; use member remove, member add and member promote',
     );
   }
-  const found = before.members.find((each) => hasNameOrId(each, node));
-  // An interrupted run may have removed the node. Then only its id can name it.
-  const isId = Number.isInteger(Number(node)) && Number(node) >= 1;
-  const id = found === undefined && isId ? Number(node) : findMember(before, node).id;
-  const address = found?.address ?? '';
-  if (found?.learner === true) return promoteMember(invocation, id, waitMs);
-  if (found !== undefined) {
-    await changeMember(invocation, before, { action: 'remove', id });
-    invocation.print.note(`${nameOf(before, id)}: removed`);
+
+  const node = findReplacedNode(before, args.node);
+  switch (node.state) {
+    case 'voter':
+      await changeMember(invocation, before, { action: 'remove', id: node.id });
+      invocation.print.note(`${nameOf(before, node.id)}: removed`);
+      return addAndPromote(invocation, before, node, args.waitMs);
+    case 'removed':
+      return addAndPromote(invocation, before, node, args.waitMs);
+    case 'learner':
+      return promoteMember(invocation, node.id, args.waitMs);
   }
+}
+
+function findReplacedNode(list: MemberList, nameOrId: string): ReplacedNode {
+  const isMember = list.members.some((each) => hasNameOrId(each, nameOrId));
+  const isId = Number.isInteger(Number(nameOrId)) && Number(nameOrId) >= 1;
+  // The cluster forgets the name and the address of a removed node. The node reports them again when it connects.
+  if (!isMember && isId) return { state: 'removed', id: Number(nameOrId), name: '', address: '' };
+
+  const { id, name, address, learner } = findMember(list, nameOrId);
+  return { state: learner ? 'learner' : 'voter', id, name, address };
+}
+
+/** The node is already removed, so an error must not say that nothing was changed. */
+async function addAndPromote(
+  invocation: Invocation,
+  before: MemberList,
+  { id, name, address }: ReplacedNode,
+  waitMs: number,
+): Promise<MemberList> {
   try {
-    await changeMember(invocation, before, { action: 'add', id, address, name: found?.name ?? '' });
+    await changeMember(invocation, before, { action: 'add', id, address, name });
     invocation.print.note(
       `${nameOf(before, id)}: added again, as a learner; if it does not run yet, start it with its empty disk`,
     );
@@ -197,14 +225,23 @@ async function changeMember(
 ): Promise<MemberList> {
   const { cluster } = await invocation.client();
   const id = await cluster.changeMember(change, invocation.callOptions());
-  const { action, name = '', address = '' } = change;
-  const members = before.members.flatMap((each) => {
-    if (each.id !== id) return each;
-    if (action === 'promote') return { ...each, learner: false };
-    return action === 'update' ? { ...each, address } : [];
-  });
-  if (action === 'add') members.push({ id, name, address, learner: true, matchIndex: 0 });
+  const members = applyChange(before.members, { ...change, id });
   return { ...before, members: members.sort((a, b) => a.id - b.id) };
+}
+
+function applyChange(members: readonly Member[], change: MemberChange): Member[] {
+  const { action, id, name = '', address = '' } = change;
+  const others = members.filter((each) => each.id !== id);
+  switch (action) {
+    case 'add':
+      return [...others, { id, name, address, learner: true, matchIndex: 0 }];
+    case 'remove':
+      return others;
+    case 'promote':
+      return members.map((each) => (each.id === id ? { ...each, learner: false } : each));
+    case 'update':
+      return members.map((each) => (each.id === id ? { ...each, address } : each));
+  }
 }
 
 /** Retries the promotion until the leader accepts it. The leader does so when the learner has almost the whole log. */
@@ -220,8 +257,10 @@ async function promoteMember(
     const found = current.members.find((each) => each.id === id);
     if (found === undefined) throw new UsageError(`node ${id} is not a member; add it first`);
     if (!found.learner) return current;
+
     const promotion = await tryPromote(invocation, current, id);
     if (promotion.kind === 'promoted') return promotion.members;
+
     const reason = withNodeNames(promotion.message, (each) => nameOf(current, each));
     if (invocation.signal.aborted) throw new Interrupted();
     if (invocation.cli.now() >= deadline) {
@@ -229,6 +268,7 @@ async function promoteMember(
         `${reason}. ${nameOf(current, id)} is still a learner; check that it runs, and try again`,
       );
     }
+
     if (invocation.cli.now() >= nextProgressAt) {
       nextProgressAt += PROGRESS_INTERVAL_MS;
       invocation.print.note(`waiting: ${reason}${startHint(found)}`);

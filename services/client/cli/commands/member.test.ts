@@ -246,6 +246,7 @@ test.each([
   [['update', 'bob'], /expected member update NODE HOST/],
   [['remove', 'eve'], /there is no member eve; the members are ada, bob, cy/],
   [['replace', 'eve'], /there is no member eve/],
+  [['replace', '4'], /there is no member 4/],
   [['promote', '9'], /there is no member 9/],
 ])('member %j is wrong usage', async (words, text) => {
   const { exit, err } = await world.run('member', ...words);

@@ -188,9 +188,11 @@ async function replace(invocation: Invocation, args: MemberArguments): Promise<M
 
 function findReplacedNode(list: MemberList, nameOrId: string): ReplacedNode {
   const isMember = list.members.some((each) => hasNameOrId(each, nameOrId));
-  const isId = Number.isInteger(Number(nameOrId)) && Number(nameOrId) >= 1;
+  const givenId = Number(nameOrId);
+  // No member has ever had an id from `nextId` on, so such an id is a typing error.
+  const mayBeOldId = Number.isInteger(givenId) && givenId >= 1 && givenId < list.nextId;
   // The cluster forgets the name and the address of a removed node. The node reports them again when it connects.
-  if (!isMember && isId) return { state: 'removed', id: Number(nameOrId), name: '', address: '' };
+  if (!isMember && mayBeOldId) return { state: 'removed', id: givenId, name: '', address: '' };
 
   const { id, name, address, learner } = findMember(list, nameOrId);
   return { state: learner ? 'learner' : 'voter', id, name, address };

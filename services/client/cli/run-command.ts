@@ -1,22 +1,15 @@
 /**
  * Runs one command, from the shell or from the prompt. It parses the arguments with commander, prints the help, and
- * turns each expected error into a message, advice on a safe retry, and an exit code.
+ * gives the command its settings. `error-report.ts` handles the errors.
  */
-import { isAnswerMissing } from '#core/api/errors.js';
-import { Command as Parser, CommanderError } from 'commander';
+import { Command as Parser } from 'commander';
 import { withoutSecrets, printable } from '#core/text/safe-text.js';
 import { shellQuote } from '#core/text/shell-quote.js';
-import { RelevoError } from '../index.js';
 import { Invocation, type Launcher } from './invocation.js';
 import type { Connections } from './connections.js';
-import {
-  ExitCode,
-  exitCodeForError,
-  Interrupted,
-  PreconditionFailed,
-  UsageError,
-} from './exit-code.js';
-import { withLoginAdvice, withPassword, withPermissions } from './login.js';
+import { reportError } from './error-report.js';
+import { ExitCode, PreconditionFailed, UsageError } from './exit-code.js';
+import { withPassword, withPermissions } from './login.js';
 import { refuseUnusedOptions } from './option-scopes.js';
 import { formatShellOverview } from './overview.js';
 import { findNode } from './cluster/services.js';
@@ -73,6 +66,7 @@ export async function runCommand(
     context.cli.stdout.write(formatShellOverview(context.cli.command));
     return ExitCode.ok;
   }
+
   let exit: ExitCode = ExitCode.ok;
   const program = buildProgram(words, context);
   for (const command of context.commands) {
@@ -82,6 +76,7 @@ export async function runCommand(
       exit = await invoke(command, parser, context);
     });
   }
+
   try {
     words.forEach(requireUtf8);
     await program.parseAsync(normalizeHelpArguments(words, context.commands), { from: 'user' });
@@ -144,6 +139,7 @@ function addCommand(program: Parser, command: Command): Parser {
   parser.showHelpAfterError(`(see: help ${command.name})`);
   if (command.aliases !== undefined) parser.aliases([...command.aliases]);
   command.options?.(parser);
+
   // For `del --prefix a --prefix b`, commander would keep only b. `required` marks an option that takes a value.
   for (const option of parser.options.filter(({ required }) => required)) {
     const event = `option:${option.name()}`;
@@ -162,14 +158,17 @@ function refuseExcessArguments(parser: Parser, words: readonly string[]): void {
   const { args, registeredArguments: expected } = parser;
   const last = expected.at(-1);
   if (last === undefined || last.variadic || args.length <= expected.length) return;
+
   const usage = expected.map((argument) => argument.name().toUpperCase()).join(' ');
   const message = `too many arguments for ${parser.name()} ${usage}; ${QUOTES_ADVICE}`;
+
   const parts = args.slice(expected.length - 1);
   const start = words.findLastIndex((_, at) =>
     parts.every((part, offset) => words[at + offset] === part),
   );
   const isText = ['key', 'prefix', 'value'].includes(last.name());
   if (!isText || start < 0 || mayHavePassword(words.join(' '))) throw new UsageError(message);
+
   const quoted = words.toSpliced(start, parts.length, parts.join(' ')).map(shellQuote);
   throw new UsageError(`${message}:\n  ${quoted.join(' ')}`);
 }
@@ -185,6 +184,7 @@ async function invoke(
   refuseUnusedOptions(options, command.name, parser.args[0]);
   const settings = await resolveSettings(options, context);
   if (command.failsFast === true) requireProxy(context, settings.endpoints);
+
   const monitor = new OutageMonitor(settings, cli, command.failsFast === true, launcher);
   return monitor.run(context.signal, async (signal) => {
     const { onConnecting } = monitor;
@@ -205,6 +205,7 @@ async function resolveSettings(
   const settings = loadSettings(await withPassword(options, cli, signal), cli);
   const { via } = options;
   if (typeof via !== 'string' || via === 'proxy') return settings;
+
   const services = await new Invocation(settings, cli, connections, signal, launcher).services();
   const { name, address, state, overEtcd } = await findNode(services, via);
   if (overEtcd === true)
@@ -231,74 +232,5 @@ function requireProxy({ launcher }: CommandContext, endpoints: readonly string[]
   const { name, state } = first;
   throw new PreconditionFailed(
     `${name} is ${state}; try: ${state === 'paused' ? 'resume' : 'start'} ${name}`,
-  );
-}
-
-function reportError(
-  error: unknown,
-  words: readonly string[],
-  { cli, signal, commands }: CommandContext,
-): ExitCode {
-  // Commander has already printed the error. Help and version also end here, with exit code 0.
-  if (error instanceof CommanderError) return error.exitCode === 0 ? ExitCode.ok : ExitCode.usage;
-  if (error instanceof Interrupted) return ExitCode.interrupted;
-  const exit = exitCodeForError(error);
-  if (exit === null || !(error instanceof Error)) throw error;
-  const cancelled = signal.aborted && error instanceof RelevoError;
-  // After Ctrl+C, the user needs a message only if a write may have happened.
-  if (!cancelled || exit === ExitCode.unknown) {
-    cli.stderr.write(`relevo: ${printable(withLoginAdvice(error.message, cli))}\n`);
-    if (error instanceof RelevoError)
-      cli.stderr.write(formatRetryAdvice(error, words, cli.command));
-    else if (error instanceof UsageError && !(error instanceof PreconditionFailed))
-      cli.stderr.write(`${formatHelpHint(words, commands)}\n`);
-  }
-  return cancelled ? ExitCode.interrupted : exit;
-}
-
-function formatHelpHint(words: readonly string[], commands: readonly Command[]): string {
-  const command = words.find((word) => findCommand(commands, word) !== undefined);
-  return `(see: help ${command ?? 'COMMAND'})`;
-}
-
-/**
- * Says whether the user can retry. For an unknown outcome, it returns a command that repeats the write under its
- * request id, so that the write happens at most once.
- */
-function formatRetryAdvice(
-  { code, outcome, requestId }: RelevoError,
-  words: readonly string[],
-  command: string,
-): string {
-  const isRetry = withoutRequestId(words).length < words.length;
-  if (outcome === 'not-done' && isRetry)
-    return 'This retry was not sent. Run the same command again, with its request id.\n';
-  if (outcome === 'not-done') return 'Nothing was changed. You can run the same command again.\n';
-  if (outcome !== 'unknown' || requestId === undefined) return '';
-  if (code === 'session-expired' || isAnswerMissing(code)) {
-    const why = isAnswerMissing(code) ? 'Its answer is not available' : 'Its session has expired';
-    return (
-      `It is unknown whether the write (request id ${requestId}) was carried out. ${why}, so it ` +
-      'cannot be repeated safely.\nRead the key first, and write again only if the write is missing.\n'
-    );
-  }
-  const retryArguments = ['--request-id', requestId, ...withoutRequestId(words)]
-    .map(shellQuote)
-    .join(' ');
-  const stdinNote = words.includes('-') ? ' (with the same standard input)' : '';
-  // The command is not printed if it may hold a password, or if escaping it for the terminal would change its data.
-  const instruction =
-    mayHavePassword(words.join(' ')) || printable(retryArguments) !== retryArguments
-      ? `Run the same command with --request-id ${requestId}${stdinNote}, so that it happens only once.`
-      : `This command repeats it safely, so that it happens only once${stdinNote}:\n  ${command} ${retryArguments}`;
-  return `It is unknown whether the write was carried out. Request id: ${requestId}\n${instruction}\n`;
-}
-
-function withoutRequestId(words: readonly string[]): readonly string[] {
-  return words.filter(
-    (word, at) =>
-      word !== '--request-id' &&
-      words[at - 1] !== '--request-id' &&
-      !word.startsWith('--request-id='),
   );
 }

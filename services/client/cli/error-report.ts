@@ -87,11 +87,10 @@ function formatRetryAdvice(
   return `It is unknown whether the write was carried out. Request id: ${requestId}\n${instruction}\n`;
 }
 
+/** Removes the option `--request-id`. After `--`, the same words are keys or values, and must stay. */
 function withoutRequestId(words: readonly string[]): readonly string[] {
-  return words.filter(
-    (word, at) =>
-      word !== '--request-id' &&
-      words[at - 1] !== '--request-id' &&
-      !word.startsWith('--request-id='),
-  );
+  const optionsEnd = words.includes('--') ? words.indexOf('--') : words.length;
+  const isRequestId = (word: string, at: number): boolean =>
+    word === '--request-id' || words[at - 1] === '--request-id' || word.startsWith('--request-id=');
+  return words.filter((word, at) => at >= optionsEnd || !isRequestId(word, at));
 }

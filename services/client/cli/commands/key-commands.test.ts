@@ -254,6 +254,16 @@ describe('exit codes and messages', () => {
     expect(world.node.revision).toBe(2);
   });
 
+  test('the printed retry keeps a value that looks like the option --request-id', async () => {
+    world.node.mute = true;
+
+    const { err } = await withSteppedClock(() =>
+      world.run('--timeout', '50ms', 'set', '--', 'k', '--request-id=x'),
+    );
+
+    expect(err).toMatch(/ set -- k '?--request-id=x'?\n$/);
+  });
+
   test('R56 Ctrl+C in mid-write ends with 130 and the request id', async () => {
     world.node.mute = true;
     const interrupt = new AbortController();

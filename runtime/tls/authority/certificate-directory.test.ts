@@ -128,6 +128,14 @@ test('a certificate whose key was replaced by an interrupted run is renewed', as
   expect(await ensure([P1])).toMatchObject({ 'proxies/p1/server.pem': 'renewed' });
 });
 
+test('the old authority still signs if `trust` was interrupted before it recorded its step', async () => {
+  await ensure([ME]);
+  await new CertificateDirectory(directory, { ...TERMS, now }).rotate('trust');
+  rmSync(join(directory, 'authorities/rotation.json'));
+  expect(await ensure([ME, P1])).toMatchObject({ 'clients/me/client.pem': 'kept' });
+  expect(own('proxies/p1/server').verify(own('authorities/client-ca').publicKey)).toBe(true);
+});
+
 test.each(['authorities', 'authorities/client-ca.key'])(
   'without %s, no certificate is replaced',
   async (lost) => {

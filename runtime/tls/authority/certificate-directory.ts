@@ -205,6 +205,12 @@ export class CertificateDirectory {
     );
   }
 
+  /**
+   * Creates the CA if it is missing, and chooses the signer. The next CA signs only from the step `issue` on, because
+   * only then do all hosts trust it. That its files exist is not enough:
+   * 1. `trust` creates the next CA, and is interrupted before it records its step.
+   * 2. The operator renews the certificates. If the next CA signed them, all other hosts would refuse them.
+   */
   async #ensureAuthority(name: AuthorityName, step: RotationStep | null): Promise<Signing> {
     const path = currentAuthorityPath(name);
     const found = this.#readPair(path);
@@ -214,7 +220,8 @@ export class CertificateDirectory {
     const next = this.#readPair(nextAuthorityPath(name));
     if (next === null) return { signer: authority, trustedPem: current.certificate };
     this.#addResult(`${nextAuthorityPath(name)}.pem`, next, 'kept');
-    const signer = step === 'trust' ? authority : await Authority.load(next);
+    const isNextTrusted = step === 'issue' || step === 'drop';
+    const signer = isNextTrusted ? await Authority.load(next) : authority;
     return { signer, trustedPem: current.certificate + next.certificate };
   }
 

@@ -78,6 +78,8 @@ const CA_BY_ROLE: Readonly<Record<Role, AuthorityName>> = {
 interface Signing {
   readonly signer: Authority;
   readonly trustedPem: string;
+  /** What happened to the files of these CAs. */
+  readonly results: readonly Certificate[];
 }
 
 const AUTHORITIES: readonly AuthorityName[] = ['peer', 'client'];
@@ -88,7 +90,6 @@ const nextAuthorityPath = (name: AuthorityName): string => join('authorities', `
 export class CertificateDirectory {
   readonly #directory: string;
   readonly #options: CertificateOptions;
-  readonly #results: Certificate[] = [];
 
   constructor(directory: string, options: CertificateOptions) {
     this.#directory = directory;
@@ -120,23 +121,53 @@ export class CertificateDirectory {
   async rotate(step: RotationStep): Promise<readonly Certificate[]> {
     const lastStep = readLastStep(this.#directory);
     checkStepOrder(step, lastStep);
-    if (step === 'drop' && lastStep !== null) this.#checkAllReissued();
-    // The rotation is already complete.
-    if (step === 'drop' && lastStep === null) return this.ensure(this.listProcesses());
+
+    switch (step) {
+      case 'trust':
+        return this.#trustNext();
+      case 'issue':
+        return this.#issueWithNext();
+      case 'drop':
+        // Without a last step, the rotation is already complete.
+        return lastStep === null ? this.ensure(this.listProcesses()) : this.#dropOld();
+    }
+  }
+
+  /** Records the step only when both next CAs exist, because the record allows `issue`. */
+  async #trustNext(): Promise<readonly Certificate[]> {
     this.#checkAuthoritiesExist();
+
     for (const name of AUTHORITIES) {
       const path = nextAuthorityPath(name);
-      if (step === 'trust' && this.#readPair(path) === null)
-        await this.#createAuthority(name, path);
+      if (this.#readPair(path) === null) await this.#createAuthority(name, path);
     }
-    if (step !== lastStep) {
-      this.#writeFiles(rotationFile(step));
-    }
-    if (step !== 'drop') return this.ensure(this.listProcesses());
+
+    this.#recordStep('trust');
+    return this.ensure(this.listProcesses());
+  }
+
+  /** Records the step first, because `ensure` chooses the signer by it. After an interruption, `ensure` continues. */
+  async #issueWithNext(): Promise<readonly Certificate[]> {
+    this.#checkAuthoritiesExist();
+
+    this.#recordStep('issue');
+    return this.ensure(this.listProcesses());
+  }
+
+  /** The record is written first and removed last. So after an interruption, `drop` is the only allowed step. */
+  async #dropOld(): Promise<readonly Certificate[]> {
+    this.#checkAllReissued();
+    this.#checkAuthoritiesExist();
+
+    this.#recordStep('drop');
     this.#promoteNext();
     const results = await this.ensure(this.listProcesses());
     endRotation(this.#directory);
     return results;
+  }
+
+  #recordStep(step: RotationStep): void {
+    if (readLastStep(this.#directory) !== step) this.#writeFiles(rotationFile(step));
   }
 
   async #createAuthority(name: AuthorityName, path: string): Promise<KeyAndCertificate> {
@@ -181,17 +212,19 @@ export class CertificateDirectory {
    */
   async ensure(processes: readonly Process[]): Promise<readonly Certificate[]> {
     this.#checkAuthoritiesExist();
-    this.#results.length = 0;
+
     const step = readLastStep(this.#directory);
     const signing = {
       peer: await this.#ensureAuthority('peer', step),
       client: await this.#ensureAuthority('client', step),
     };
+
+    const results = [...signing.peer.results, ...signing.client.results];
     for (const process of processes) {
       for (const role of requiredCertificates(process))
-        await this.#ensureCertificate(process, role, signing[CA_BY_ROLE[role]]);
+        results.push(await this.#ensureCertificate(process, role, signing[CA_BY_ROLE[role]]));
     }
-    return [...this.#results];
+    return results;
   }
 
   /** Throws if a CA is lost. Silently creating a new CA would produce certificates that no running process trusts. */
@@ -216,16 +249,20 @@ export class CertificateDirectory {
     const found = this.#readPair(path);
     const authority = await Authority.load(found ?? (await this.#createAuthority(name, path)));
     const current = authority.keyAndCertificate;
-    this.#addResult(`${path}.pem`, current, found === null ? 'made' : 'kept');
-    const next = this.#readPair(nextAuthorityPath(name));
-    if (next === null) return { signer: authority, trustedPem: current.certificate };
-    this.#addResult(`${nextAuthorityPath(name)}.pem`, next, 'kept');
+    const result = toResult(path, current, found === null ? 'made' : 'kept');
+
+    const nextPath = nextAuthorityPath(name);
+    const next = this.#readPair(nextPath);
+    if (next === null)
+      return { signer: authority, trustedPem: current.certificate, results: [result] };
+
+    const results = [result, toResult(nextPath, next, 'kept')];
     const isNextTrusted = step === 'issue' || step === 'drop';
     const signer = isNextTrusted ? await Authority.load(next) : authority;
-    return { signer, trustedPem: current.certificate + next.certificate };
+    return { signer, trustedPem: current.certificate + next.certificate, results };
   }
 
-  async #ensureCertificate(process: Process, role: Role, signing: Signing): Promise<void> {
+  async #ensureCertificate(process: Process, role: Role, signing: Signing): Promise<Certificate> {
     const { signer: authority, trustedPem } = signing;
     const directory = join(SUBDIRECTORIES[process.kind], process.name);
     const path = join(directory, role);
@@ -233,17 +270,20 @@ export class CertificateDirectory {
       ...buildSubject(process, role),
       unit: makerUnit(this.#options.maker ?? 'certs'),
     };
+
     const existing = this.#readPair(path);
     const canKeep = existing !== null && this.#canKeep(existing, subject, authority);
     const issued = canKeep
       ? existing
       : await authority.sign(subject, this.#options.days, this.#options.now);
     if (!canKeep) this.#writePair(path, issued);
+
     const caFile = join(directory, `${CA_BY_ROLE[role]}-ca.pem`);
     if (this.#readText(caFile) !== trustedPem)
       this.#writeFiles({ path: caFile, text: trustedPem, mode: PUBLIC_MODE });
+
     const change = existing === null ? 'made' : 'renewed';
-    this.#addResult(`${path}.pem`, issued, canKeep ? 'kept' : change);
+    return toResult(path, issued, canKeep ? 'kept' : change);
   }
 
   /**
@@ -281,11 +321,6 @@ export class CertificateDirectory {
     return { kind, name, hosts, nodeId };
   }
 
-  #addResult(path: string, { certificate }: KeyAndCertificate, done: Certificate['done']): void {
-    const expiresAt = Date.parse(new X509Certificate(certificate).validTo);
-    this.#results.push({ path, expiresAt, done });
-  }
-
   /** Reads `path`.pem and `path`.key. Returns null if either is missing. */
   #readPair(path: string): KeyAndCertificate | null {
     const certificate = this.#readText(`${path}.pem`);
@@ -314,6 +349,16 @@ export class CertificateDirectory {
       mkdirSync(join(path, '..'), { recursive: true, mode: DIRECTORY_MODE });
     writeAtomically(...files);
   }
+}
+
+/** Describes `path`.pem. */
+function toResult(
+  path: string,
+  { certificate }: KeyAndCertificate,
+  done: Certificate['done'],
+): Certificate {
+  const expiresAt = Date.parse(new X509Certificate(certificate).validTo);
+  return { path: `${path}.pem`, expiresAt, done };
 }
 
 function isSignedBy({ certificate }: KeyAndCertificate, authority: KeyAndCertificate): boolean {

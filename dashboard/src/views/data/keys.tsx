@@ -18,7 +18,7 @@ import {
 } from '../../state/data.js';
 import { formatNumber, t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
-import { usePolled } from '../widgets/hooks.js';
+import { usePolled, type PollResult } from '../widgets/hooks.js';
 import { Icon } from '../widgets/icon.js';
 import { LongList } from '../widgets/long-list.js';
 import { DeleteFolder } from './deletion.js';
@@ -32,25 +32,18 @@ const DEBOUNCE_MS = 200;
 /** Indentation stops at this depth, to leave room for the names. */
 const INDENTS_MAX = 8;
 
+/** The rows of the tree, with the search text and the `writeCount` for which they were read. */
+interface LoadedTree extends Rows {
+  readonly searchText: string;
+  readonly writes: number;
+}
+
 export function Keys({ store }: { store: KeyStore }) {
   const searchText = useDebounced(searchInput.value);
-  const writes = writeCount.value;
+  const { value: tree, error } = useTree(store, searchText);
+  // The text for which the user has pressed "search within keys". Any other text is a prefix again.
   const [substringQuery, setSubstringQuery] = useState<string | null>(null);
-  const { value: tree, error } = usePolled<Rows & { searchText: string; writes: number }>(
-    async (known, isRefresh) => {
-      const reuse = { known, isRefresh: isRefresh || known?.writes !== writes };
-      return {
-        ...(await readRows(store, parseKey(searchText), expansion.value, reuse)),
-        searchText,
-        writes,
-      };
-    },
-    [store, searchText, writes, expansion.value],
-  );
-  const isSubstringSearch =
-    tree !== undefined &&
-    tree.searchText !== '' &&
-    (tree.count === 0 || substringQuery === tree.searchText);
+  const isSubstringSearch = tree !== undefined && needsSubstringSearch(tree, substringQuery);
   const hasDetails = selectedKey.value !== null || newKeyPrefix.value !== null;
   return (
     <LoginGate error={error}>
@@ -77,6 +70,31 @@ export function Keys({ store }: { store: KeyStore }) {
       </div>
     </LoginGate>
   );
+}
+
+/**
+ * Polls the keys that begin with `searchText`. Opening a folder or typing reuses the known pages as they are. A poll,
+ * or a write in this dashboard, reuses them only if the store's revision is still the same.
+ */
+function useTree(store: KeyStore, searchText: string): PollResult<LoadedTree> {
+  const writes = writeCount.value;
+  return usePolled<LoadedTree>(
+    async (known, isPoll) => {
+      const hasWritten = known?.writes !== writes;
+      const reuse = { known, isRefresh: isPoll || hasWritten };
+      const rows = await readRows(store, parseKey(searchText), expansion.value, reuse);
+      return { ...rows, searchText, writes };
+    },
+    [store, searchText, writes, expansion.value],
+  );
+}
+
+/** The search within keys replaces the tree if no key begins with the text, or if the user has asked for it. */
+function needsSubstringSearch(
+  { searchText, count }: LoadedTree,
+  substringQuery: string | null,
+): boolean {
+  return searchText !== '' && (count === 0 || substringQuery === searchText);
 }
 
 function useDebounced(text: string): string {
@@ -196,8 +214,10 @@ function TreeRow({
 }) {
   const style = { '--depth': Math.min(row.depth, INDENTS_MAX) };
   if (row.kind === 'pages') return <Pager row={row} style={style} />;
-  const name = formatShortKey(row.key.slice(row.depth === 0 ? 0 : row.parent.length) || row.key);
+
+  const name = formatShortKey(nameInFolder(row));
   if (row.kind === 'key') return <KeyRow store={store} pair={row.pair} name={name} style={style} />;
+
   const toggle = (): void => {
     const { isOpen, starts } = expansion.value;
     expansion.value = { starts, isOpen: new Map(isOpen).set(row.key, !row.isOpen) };
@@ -222,6 +242,14 @@ function TreeRow({
       )}
     </div>
   );
+}
+
+/** Returns the part of the key after its folder: `7` for `jobs/7`. */
+function nameInFolder({ key, parent, depth }: Exclude<Row, { kind: 'pages' }>): Bytes {
+  // At the top, the parent is the search text, which no row shows.
+  if (depth === 0) return key;
+  // The key `jobs/` is in the folder `jobs/`, and would have an empty name.
+  return key === parent ? key : key.slice(parent.length);
 }
 
 function Pager({

@@ -6,7 +6,6 @@ import { useEffect, useState } from 'preact/hooks';
 import { formatShortKey, parseKey, type Bytes } from '../../data/bytes.js';
 import type { KeyStore } from '../../data/key-store.js';
 import { readRows, type Row, type Rows } from '../../data/rows.js';
-import { NEW_SEARCH, searchKeys } from '../../data/tree.js';
 import {
   writeCount,
   expansion,
@@ -25,6 +24,7 @@ import { DeleteFolder } from './deletion.js';
 import { Editor } from './editor.js';
 import { KeyDetails } from './key-details.js';
 import { ColumnHeadings, KeyRow, type Style } from './key-row.js';
+import { useKeySearch } from './key-search.js';
 import { ErrorNotice, LoginGate } from './login.js';
 
 const ROW_HEIGHT = 32;
@@ -290,38 +290,20 @@ function Pager({
 
 /** etcd has no substring search, so this scans the keys. There may be millions, so it scans only a part per click. */
 function Search({ store, searchText }: { store: KeyStore; searchText: string }) {
-  const [start, setStart] = useState(NEW_SEARCH);
-  const [{ search, isRunning }, setState] = useState({ search: start, isRunning: true });
-  const [error, setError] = useState<unknown>(null);
-  // The copy is a new object, so the effect below runs again, and the search restarts after each write.
-  useEffect(() => setStart({ ...NEW_SEARCH }), [writeCount.value]);
-  useEffect(() => {
-    const controller = new AbortController();
-    const run = async (): Promise<void> => {
-      for await (const next of searchKeys(store, searchText, start)) {
-        if (controller.signal.aborted) return;
-        setState({ search: next, isRunning: true });
-      }
-    };
-    setError(null);
-    void run()
-      .catch(setError)
-      .then(() => controller.signal.aborted || setState((last) => ({ ...last, isRunning: false })));
-    return () => controller.abort();
-  }, [start]);
+  const { search, status, searchFurther } = useKeySearch(store, searchText, writeCount.value);
   const { matches, searched: read, left } = search;
   const values = { found: matches.length, read, keys: formatKeyCount(read + left) };
   return (
     <>
       <p class="summary" role="status">
         {left === Infinity ? t('searching …') : t('found {found}, in {read} of {keys}', values)}
-        {left > 0 && !isRunning && (
-          <button type="button" class="text" onClick={() => setStart({ ...search })}>
+        {left > 0 && status.name !== 'running' && (
+          <button type="button" class="text" onClick={searchFurther}>
             {t('search further')}
           </button>
         )}
       </p>
-      <ErrorNotice error={error} />
+      {status.name === 'failed' && <ErrorNotice error={status.error} />}
       {matches.length > 0 && <ColumnHeadings />}
       <LongList
         count={matches.length}

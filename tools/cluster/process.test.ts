@@ -104,6 +104,17 @@ describe('a process of the cluster', () => {
     expect(child.state).toBe('running');
   });
 
+  test('reports how it ended, even if a listener starts it again at once', async () => {
+    await run(WAIT);
+    const unsubscribe = child.onExit(() => {
+      unsubscribe();
+      void child.start();
+    });
+
+    expect(await child.kill()).toMatchObject({ signal: 'SIGKILL' });
+    expect(child.state).toBe('running');
+  });
+
   test('does not run while it is paused, and can be resumed or ended', async () => {
     await run(`${WAIT} process.on('SIGTERM', () => process.exit(0));`);
     if (!POSIX) {

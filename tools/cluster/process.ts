@@ -208,9 +208,10 @@ export class ClusterProcess {
     this.#child = null;
     this.#paused = false;
     this.#stopWatchdog();
-    this.#exit = { code, signal, atMs: performance.now() };
+    const exit = { code, signal, atMs: performance.now() };
+    this.#exit = exit;
     for (const listener of this.#exitListeners) listener();
-    return this.#exit;
+    return exit;
   }
 
   #requireChild(): ChildProcess {

@@ -1,7 +1,8 @@
-import { execFileSync } from 'node:child_process';
+import { ChildProcess, execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { jest } from '@jest/globals';
 import { tailOfLog } from './log-reader.js';
 import { ClusterProcess } from './process.js';
 import { until } from './until.js';
@@ -113,6 +114,30 @@ describe('a process of the cluster', () => {
 
     expect(await child.kill()).toMatchObject({ signal: 'SIGKILL' });
     expect(child.state).toBe('running');
+  });
+
+  test('still counts as running after a signal could not be sent', async () => {
+    await run('setTimeout(() => {}, 60_000);');
+    const kill = jest.spyOn(ChildProcess.prototype, 'kill');
+    kill.mockImplementationOnce(function (this: ChildProcess) {
+      this.emit('error', new Error('kill EPERM'));
+      return false;
+    });
+
+    child.killNow();
+    kill.mockRestore();
+
+    expect(child.state).toBe('running');
+  });
+
+  test('whose program does not exist fails to start, and stays stopped', async () => {
+    await run(WAIT);
+    await child.kill();
+    child.settings = { ...child.settings, program: join(folder, 'missing'), nativeArguments: [] };
+
+    await expect(child.start()).rejects.toThrow('ENOENT');
+
+    expect([child.state, child.exit, child.died]).toEqual(['stopped', null, false]);
   });
 
   test('does not run while it is paused, and can be resumed or ended', async () => {

@@ -114,7 +114,8 @@ export class ClusterProcess {
     await new Promise<void>((resolve, reject) => {
       child.once('spawn', resolve);
       child.once('error', (error) => {
-        this.#child = null;
+        // A signal that cannot be sent is an error too, but then the process still exists.
+        if (child.pid === undefined) this.#child = null;
         reject(error);
       });
     });

@@ -53,15 +53,25 @@ export interface ProcessExit {
   readonly atMs: number;
 }
 
+/** A process from its start to its end. */
+interface Run {
+  readonly child: ChildProcess;
+  readonly pid: number;
+  /** Resolves after the exit listeners have run. */
+  readonly ended: Promise<ProcessExit>;
+}
+
+type Status =
+  /** `exit` is null before the first start, and after a start that failed. */
+  | { readonly state: 'stopped'; readonly exit: ProcessExit | null }
+  | { readonly state: 'running'; readonly run: Run }
+  | { readonly state: 'paused'; readonly run: Run; readonly watchdog: ChildProcess };
+
 export class ClusterProcess {
   /** The settings for the next start. */
   settings: ProcessSettings;
-  #child: ChildProcess | null = null;
-  #paused = false;
-  #exit: ProcessExit | null = null;
-  #exitPromise: Promise<ProcessExit> | null = null;
-  #watchdog: ChildProcess | null = null;
-  /** Whether the parent requested the end. Otherwise the process died unexpectedly. */
+  #status: Status = { state: 'stopped', exit: null };
+  /** Whether the parent requested or announced the end. It may announce an end that has already happened. */
   #isExitExpected = false;
   readonly #exitListeners = new Set<() => void>();
 
@@ -74,17 +84,16 @@ export class ClusterProcess {
   }
 
   get pid(): number | null {
-    return this.#child?.pid ?? null;
+    return this.#status.state === 'stopped' ? null : this.#status.run.pid;
   }
 
   get state(): ProcessState {
-    if (this.#child === null) return 'stopped';
-    return this.#paused ? 'paused' : 'running';
+    return this.#status.state;
   }
 
   /** How the process ended last; null while it runs, and before the first start. */
   get exit(): ProcessExit | null {
-    return this.#child === null ? this.#exit : null;
+    return this.#status.state === 'stopped' ? this.#status.exit : null;
   }
 
   /** Whether the process ended unexpectedly. */
@@ -94,30 +103,31 @@ export class ClusterProcess {
 
   /** Resolves when the process exists, which is before it accepts requests. */
   async start(): Promise<void> {
-    if (this.#child !== null) {
+    if (this.state !== 'stopped') {
       throw new ClusterError(
         'already-running',
         `${this.name} is already running (pid ${String(this.pid)}).`,
       );
     }
+
     const { logFile } = this.settings;
     rotateIfFull(logFile);
     const child = this.#spawn();
     const rotation = setInterval(() => rotateIfFull(logFile), LOG_CHECK_INTERVAL_MS).unref();
     child.once('close', () => clearInterval(rotation));
-    this.#child = child;
-    this.#exit = null;
-    this.#isExitExpected = false;
-    this.#exitPromise = new Promise((resolve) => {
+
+    const ended = new Promise<ProcessExit>((resolve) => {
       child.once('exit', (code, signal) => resolve(this.#handleExit(code, signal)));
     });
+    // A program that could not be started has no pid. Node then emits `error` instead of `spawn` and `exit`.
+    const { pid } = child;
+    if (pid === undefined) this.#status = { state: 'stopped', exit: null };
+    else this.#status = { state: 'running', run: { child, pid, ended } };
+    this.#isExitExpected = false;
+
     await new Promise<void>((resolve, reject) => {
       child.once('spawn', resolve);
-      child.once('error', (error) => {
-        // A signal that cannot be sent is an error too, but then the process still exists.
-        if (child.pid === undefined) this.#child = null;
-        reject(error);
-      });
+      child.once('error', reject);
     });
   }
 
@@ -128,23 +138,25 @@ export class ClusterProcess {
 
   /** Sends SIGKILL. Resolves when the process has ended. */
   kill(): Promise<ProcessExit> {
-    const child = this.#requireChild();
+    const { child, ended } = this.#requireRun();
     this.#isExitExpected = true;
     child.kill('SIGKILL');
-    return this.#waitForExit();
+    return ended;
   }
 
   /** Sends SIGTERM, and SIGKILL after `graceMs`. */
   async stop(graceMs = STOP_TIMEOUT_MS): Promise<ProcessExit> {
-    const child = this.#requireChild();
+    const { child, ended } = this.#requireRun();
     this.#isExitExpected = true;
+
     // Windows has no SIGTERM. There, closing the pipe requests a clean stop.
     if (process.platform === 'win32') child.stdin?.end();
     else child.kill('SIGTERM');
-    if (this.#paused) this.resume();
+    if (this.state === 'paused') this.resume();
+
     const timer = setTimeout(() => child.kill('SIGKILL'), graceMs);
     try {
-      return await this.#waitForExit();
+      return await ended;
     } finally {
       clearTimeout(timer);
     }
@@ -152,22 +164,23 @@ export class ClusterProcess {
 
   /** Sends SIGSTOP: the process stops running, but its connections stay open. */
   pause(): void {
-    const child = this.#requireChild();
+    const run = this.#requireRun();
     if (process.platform === 'win32') {
       throw new ClusterError('unsupported', 'Windows cannot pause a process; use kill.');
     }
-    if (this.#paused) return;
-    this.#watchdog = startResumeWatchdog(this.#requirePid(child));
-    this.#paused = true;
-    child.kill('SIGSTOP');
+    if (this.#status.state === 'paused') return;
+
+    this.#status = { state: 'paused', run, watchdog: startResumeWatchdog(run.pid) };
+    run.child.kill('SIGSTOP');
   }
 
   resume(): void {
-    const child = this.#requireChild();
-    if (!this.#paused) return;
-    this.#paused = false;
-    child.kill('SIGCONT');
-    this.#stopWatchdog();
+    const run = this.#requireRun();
+    if (this.#status.state !== 'paused') return;
+
+    run.child.kill('SIGCONT');
+    this.#status.watchdog.kill('SIGKILL');
+    this.#status = { state: 'running', run };
   }
 
   /** Calls `listener` after each end. Returns a function that unsubscribes the listener. */
@@ -179,7 +192,7 @@ export class ClusterProcess {
   /** Kills without waiting. Use it while this process exits, when promises no longer run. */
   killNow(): void {
     this.#isExitExpected = true;
-    this.#child?.kill('SIGKILL');
+    if (this.#status.state !== 'stopped') this.#status.run.child.kill('SIGKILL');
   }
 
   #spawn(): ChildProcess {
@@ -206,36 +219,20 @@ export class ClusterProcess {
   }
 
   #handleExit(code: number | null, signal: NodeJS.Signals | null): ProcessExit {
-    this.#child = null;
-    this.#paused = false;
-    this.#stopWatchdog();
+    if (this.#status.state === 'paused') this.#status.watchdog.kill('SIGKILL');
+
     const exit = { code, signal, atMs: performance.now() };
-    this.#exit = exit;
+    this.#status = { state: 'stopped', exit };
     for (const listener of this.#exitListeners) listener();
     return exit;
   }
 
-  #requireChild(): ChildProcess {
-    if (this.#child !== null) return this.#child;
+  #requireRun(): Run {
+    if (this.#status.state !== 'stopped') return this.#status.run;
     throw new ClusterError(
       'not-running',
       `${this.name} is not running; start it first: start ${this.name}`,
     );
-  }
-
-  #waitForExit(): Promise<ProcessExit> {
-    if (this.#exitPromise === null) throw new Error(`${this.name} was never started`);
-    return this.#exitPromise;
-  }
-
-  #requirePid(child: ChildProcess): number {
-    if (child.pid === undefined) throw new Error(`${this.name} has no process id`);
-    return child.pid;
-  }
-
-  #stopWatchdog(): void {
-    this.#watchdog?.kill('SIGKILL');
-    this.#watchdog = null;
   }
 }
 

@@ -16,17 +16,15 @@ import {
   processHost,
   chooseNodeName,
   nodeDirectory,
-  nodeSettings,
   nodesSetting,
   planLayout,
-  proxySettings,
-  slowestElectionMs,
   type Layout,
   type LayoutOptions,
   type ProxyPorts,
 } from './layout.js';
 import { chooseNodePorts, isPortFree, type NodePorts } from './ports.js';
 import { ClusterProcess, type ProcessSettings } from './process.js';
+import { nodeSettings, proxySettings, slowestElectionMs } from './process-settings.js';
 import { findReadinessProblem, findReadinessProblemOverHttp } from './readiness.js';
 import { LOG_DIRECTORY, wipe, writeRecord, type NodeRecord } from './record.js';
 import { refuseWrongSettings } from './settings-check.js';

@@ -1,6 +1,6 @@
 /**
- * The credentials with which the dashboard controls a local cluster. `ControlSocket` creates them, and `layout.ts`
- * passes them to the proxies.
+ * The credentials with which the dashboard controls a local cluster. `ControlSocket` creates them, and
+ * `process-settings.ts` passes them to the proxies.
  */
 export interface Control {
   /** The token that the dashboard must present. Each run has a new token. */

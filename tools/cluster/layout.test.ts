@@ -5,7 +5,8 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { loadNodeConfig, loadProxyConfig } from '#runtime/config/index.js';
 import { ClusterError } from './error.js';
-import { nodeSettings, planLayout, proxySettings, type LayoutOptions } from './layout.js';
+import { planLayout, type LayoutOptions } from './layout.js';
+import { nodeSettings, proxySettings } from './process-settings.js';
 import { readRecord, wipe, writeRecord } from './record.js';
 
 const allFree = (): Promise<boolean> => Promise.resolve(true);

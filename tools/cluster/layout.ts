@@ -1,23 +1,18 @@
 /**
- * Plans the layout of a local cluster: the names, ports and directories of its processes, and the environment with
- * which each one starts. `Cluster` then runs this plan. The nodes are saved in the data directory (`record.ts`), so
+ * Plans the layout of a local cluster: the names, ports and directories of its processes. `process-settings.ts` derives
+ * their settings from this plan, and `Cluster` runs it. The nodes are saved in the data directory (`record.ts`), so
  * that a later run reuses them.
  */
 import { join, resolve } from 'node:path';
 import {
-  loadNodeConfig,
   formatNodeList,
   describePortHolder,
-  prefixedName,
-  proxyEndpoint,
   readLocalCluster,
   type LocalCluster,
   type NodeAddress,
 } from '#runtime/config/index.js';
-import { certificateDirectory } from './certificates.js';
 import type { Control } from './control.js';
 import { ClusterError } from './error.js';
-import { EXERCISE_PROGRAM, exerciseEnvironment } from './exercise.js';
 import {
   chooseNodePorts,
   choosePort,
@@ -28,10 +23,8 @@ import {
   type NodePorts,
   type PortChoice,
 } from './ports.js';
-import type { Placement, ProcessSettings } from './process.js';
-import { programFile } from './programs.js';
+import type { Placement } from './process.js';
 import {
-  LOG_DIRECTORY,
   freshCommand,
   newRecord,
   readRecord,
@@ -42,6 +35,8 @@ import {
 
 const NODE_NAMES = ['ada', 'bob', 'cy', 'dan', 'eve', 'fay', 'gus'];
 const DEFAULT_NODE_COUNT = 3;
+/** Unless NODES names other ids, the nodes have those of its default, whichever ports they get. */
+const FIRST_NODE_ID = 6787;
 const HOST = '127.0.0.1';
 export const PROXY_PORT = 2379;
 export const PROXY_HTTP_PORT = 8080;
@@ -109,14 +104,15 @@ export async function planLayout(
   const dataDirectory = resolve(options.dataDirectory);
   const saved = readRecord(dataDirectory);
   const local = localCluster(options);
+
   const record = saved ?? (await chooseRecord(options, local, isFree));
   if (saved === null) {
-    if (configuredNodes(options, local) !== null) await refuseBusyPorts(record, isFree);
     writeRecord(dataDirectory, record);
   } else {
     checkReuse(saved, dataDirectory, options, local);
     await refuseBusyPorts(saved, isFree);
   }
+
   const proxies = await chooseProxies(record, options, local, isFree);
   return { dataDirectory, record, proxies, local, reused: saved !== null, options };
 }
@@ -129,9 +125,12 @@ export function draftLayout(options: LayoutOptions, isFresh: boolean): Layout {
   const dataDirectory = resolve(options.dataDirectory);
   const saved = isFresh ? null : readRecord(dataDirectory);
   const local = localCluster(options);
+
   const count = options.nodes ?? saved?.nodes.length ?? DEFAULT_NODE_COUNT;
   const ports = Array.from({ length: count }, (_, at) => portsFrom(FIRST_NODE_PORT + at));
-  const record = saved?.nodes.length === count ? saved : buildRecord(options, local, ports);
+  const addresses = configuredNodes(options, local) ?? localNodes(ports);
+  const record = saved?.nodes.length === count ? saved : buildRecord(options, local, addresses);
+
   const { proxyHost: host, proxyPort, proxyHttpPort } = local;
   const port = proxyPort ?? PROXY_PORT;
   const proxy = { name: 'proxy', host, port, httpPort: proxyHttpPort ?? PROXY_HTTP_PORT };
@@ -149,56 +148,6 @@ export function processHost(
   name: string,
 ): string {
   return options.placements?.get(name)?.address ?? record.host;
-}
-
-/** The longest election timeout of all nodes, ms. */
-export function slowestElectionMs(layout: Layout): number {
-  const times = layout.record.nodes.map((node) => {
-    const { environment, workingDirectory } = nodeSettings(layout, node);
-    return loadNodeConfig([], environment, workingDirectory).electionTimeoutMsMax;
-  });
-  return Math.max(...times);
-}
-
-/**
- * Returns the program and the environment of a node. The first node runs the leader's program, which campaigns on its
- * first start.
- */
-export function nodeSettings(layout: Layout, node: NodeRecord): ProcessSettings {
-  const { electionTimeout, hasInitialLeader = true } = layout.options;
-  const campaigns = hasInitialLeader && node === layout.record.nodes[0];
-  const timeout =
-    typeof electionTimeout === 'object'
-      ? (electionTimeout[node.id] ?? electionTimeout[node.name])
-      : electionTimeout;
-  return buildProcessSettings(layout, campaigns ? 'leader' : 'follower', node.name, {
-    NODE_ID: String(node.id),
-    NODE_NAME: node.name,
-    HOST: processHost(layout, node.name),
-    PORT: String(node.port),
-    HTTP_PORT: String(node.httpPort),
-    DATA_DIR: nodeDirectory(layout, node),
-    ...(timeout === undefined ? {} : { ELECTION_TIMEOUT: timeout }),
-  });
-}
-
-export function proxySettings(layout: Layout, proxy: ProxyPorts): ProcessSettings {
-  const { control } = layout.options;
-  return buildProcessSettings(layout, 'proxy', proxy.name, {
-    ...(control !== undefined && {
-      CONTROL: 'true',
-      DASHBOARD_TOKEN: control.token,
-      SUPERVISOR_SOCKET: control.socketPath,
-    }),
-    BACKEND: 'relevo',
-    PROXY_NAME: proxy.name,
-    PROXY_HOST: proxy.host ?? processHost(layout, proxy.name),
-    PROXY_PORT: String(proxy.port),
-    PROXY_HTTP_PORT: String(proxy.httpPort),
-    PROXY_ENDPOINTS: layout.proxies
-      .map(({ name, host, port }) => proxyEndpoint(host ?? processHost(layout, name), port))
-      .join(','),
-  });
 }
 
 /** The value of the setting NODES. */
@@ -234,79 +183,41 @@ function configuredNodes(
   return count === undefined || count === nodes?.length ? nodes : null;
 }
 
-type Role = 'leader' | 'follower' | 'proxy';
-
-function programFolder(options: LayoutOptions, role: Role): string {
-  const { exercises, control, breakable = control !== undefined } = options;
-  if (exercises !== undefined) return EXERCISE_PROGRAM;
-  return breakable && role !== 'proxy'
-    ? `services/node/process/faults/${role}`
-    : `services/${role}`;
+/** Returns nodes on this host with these ports, for a cluster whose nodes are not configured. */
+function localNodes(ports: readonly NodePorts[]): readonly NodeAddress[] {
+  return ports.map(({ port, peerPort }, position) => {
+    return { id: FIRST_NODE_ID + position, host: HOST, port, peerPort };
+  });
 }
 
-function buildProcessSettings(
-  layout: Layout,
-  role: Role,
-  name: string,
-  environment: Readonly<Record<string, string>>,
-): ProcessSettings {
-  const { tls, placements, exercises } = layout.options;
-  const kind = role === 'proxy' ? 'proxy' : 'node';
-  const placement = placements?.get(name);
-  const own: Readonly<Record<string, string>> = {
-    LOG_FORMAT: 'json',
-    CLUSTER_NAME: layout.record.clusterName,
-    NODES: nodesSetting(layout),
-    ...(tls === true && { TLS_DIR: certificateDirectory(layout.dataDirectory, kind, name) }),
-    ...(exercises && exerciseEnvironment(role, exercises)),
-    ...environment,
-  };
-  // The user's RELEVO_PORT would win over our PORT, so such variables are not passed on.
-  const overridden = new Set(Object.keys(own).map(prefixedName));
-  const inherited = Object.entries(layout.options.environment ?? {}).filter(
-    (entry): entry is [string, string] => entry[1] !== undefined && !overridden.has(entry[0]),
-  );
-  return {
-    name,
-    kind,
-    launcher: placement?.launcher ?? [],
-    program: programFile(programFolder(layout.options, role)),
-    environment: {
-      ...Object.fromEntries(inherited),
-      ...placement?.environment,
-      ...own,
-    },
-    workingDirectory: layout.options.workingDirectory ?? layout.dataDirectory,
-    logFile: join(layout.dataDirectory, LOG_DIRECTORY, `${name}.log`),
-  };
-}
-
+/** Describes a new cluster: with the nodes of the setting NODES, or else with free ports. */
 async function chooseRecord(
   options: LayoutOptions,
   local: LocalCluster,
   isFree: IsFree,
 ): Promise<ClusterRecord> {
-  if (configuredNodes(options, local) !== null) return buildRecord(options, local, []);
+  const configured = configuredNodes(options, local);
+  if (configured !== null) {
+    const record = buildRecord(options, local, configured);
+    await refuseBusyPorts(record, isFree);
+    return record;
+  }
+
   const count = options.nodes ?? DEFAULT_NODE_COUNT;
   const ports = await chooseNodePorts(count, options.ports ?? 'standard', isFree);
-  return buildRecord(options, local, ports);
+  return buildRecord(options, local, localNodes(ports));
 }
 
-/** Describes a new cluster. It uses `ports` only if the settings do not name the nodes. */
 function buildRecord(
   options: LayoutOptions,
   local: LocalCluster,
-  ports: readonly NodePorts[],
+  addresses: readonly NodeAddress[],
 ): ClusterRecord {
   const clusterName = options.clusterName ?? local.clusterName ?? 'relevo';
-  const configured = configuredNodes(options, local);
-  const addresses =
-    configured?.map(({ id, port, peerPort }) => ({ id, ...portsFrom(port), peerPort })) ??
-    ports.map((chosen, position) => ({ id: FIRST_NODE_PORT + position, ...chosen }));
-  const nodes = addresses.map(({ id, ...nodePorts }, position): NodeRecord => {
-    return { id, name: NODE_NAMES[position] ?? `node-${id}`, ...nodePorts };
+  const nodes = addresses.map(({ id, port, peerPort }, position): NodeRecord => {
+    return { id, name: NODE_NAMES[position] ?? `node-${id}`, ...portsFrom(port), peerPort };
   });
-  return newRecord(clusterName, configured?.[0]?.host ?? HOST, nodes);
+  return newRecord(clusterName, addresses[0]?.host ?? HOST, nodes);
 }
 
 /** Throws a ClusterError if the options or settings contradict the cluster that the data directory already has. */
@@ -324,6 +235,7 @@ function checkReuse(
         `remove --nodes, use another directory with --data DIR, or delete the data with ${freshCommand(dataDirectory)}.`,
     );
   }
+
   const { clusterName } = local;
   const nodes = configuredNodes(options, local);
   const savedNodes = nodesSetting({ record, options });

@@ -11,7 +11,8 @@ import {
   type Problem,
 } from '#runtime/config/index.js';
 import { ClusterError } from './error.js';
-import { nodeSettings, proxySettings, type Layout } from './layout.js';
+import type { Layout } from './layout.js';
+import { nodeSettings, proxySettings } from './process-settings.js';
 import type { ProcessSettings } from './process.js';
 import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 

@@ -16,7 +16,8 @@ import {
   PROXY_SETTINGS,
   type SettingTable,
 } from '#runtime/config/index.js';
-import { draftLayout, nodeSettings, proxySettings, type Layout } from './layout.js';
+import { draftLayout, type Layout } from './layout.js';
+import { nodeSettings, proxySettings } from './process-settings.js';
 import { refuseWrongSettings } from './settings-check.js';
 
 /** The tests write .env a thousand times, which is slow on a disk. */

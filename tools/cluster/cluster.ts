@@ -68,7 +68,7 @@ export class Cluster {
   #admin: StatusClient | null = null;
   readonly #deathListeners = new Set<(text: string) => void>();
   readonly #killAll = (): void => {
-    for (const process of this.#processes()) process.killNow();
+    for (const child of this.#processes()) child.killNow();
   };
 
   private constructor(layout: Layout, wiped: boolean) {
@@ -174,7 +174,7 @@ export class Cluster {
 
   async startAll(): Promise<void> {
     if (this.#layout.options.tls === true) await ensureCertificates(this.#layout);
-    await Promise.all(this.#processes().map((process) => this.#start(process)));
+    await Promise.all(this.#processes().map((child) => this.#start(child)));
   }
 
   async start(name: string): Promise<void> {
@@ -262,16 +262,20 @@ export class Cluster {
     this.#saveNodes(this.nodes.filter((node) => node !== this.node(name)));
   }
 
-  /** Assigns new ports to a stopped node. */
+  /** Assigns new ports to a stopped node, and lets it start there with its data. */
   async moveNode(name: string): Promise<void> {
     const old = this.node(name);
     const ports = await this.#findFreePorts();
-    const moved = { ...this.#createNode({ ...toNodeRecord(old), ...ports }), process: old.process };
+    const moved = { ...old, ...ports, address: this.#addressOf(old.name, ports.port) };
     const nodes = this.nodes.map((node) => (node === old ? moved : node));
-    const MOVED_TO = nodes.map(({ address, peerPort }) => `${address}/${peerPort}`).join();
+
+    // A node with data refuses to start at another address, unless MOVED_TO names that address. All nodes share these
+    // settings, and several may move before they start again. So MOVED_TO lists the addresses of all nodes.
+    const movedTo = nodes.map(({ address, peerPort }) => `${address}/${peerPort}`).join();
     const { options } = this.#layout;
-    const environment = { ...options.environment, MOVED_TO };
+    const environment = { ...options.environment, MOVED_TO: movedTo };
     this.#layout = { ...this.#layout, options: { ...options, environment } };
+
     this.#saveNodes(nodes);
   }
 
@@ -279,20 +283,24 @@ export class Cluster {
     const layout = this.#layout;
     return {
       ...node,
-      address: `${processHost(layout, node.name)}:${node.port}`,
+      address: this.#addressOf(node.name, node.port),
       dataDirectory: nodeDirectory(layout, node),
       process: this.#newProcess(nodeSettings(layout, node)),
     };
   }
 
+  #addressOf(name: string, port: number): string {
+    return `${processHost(this.#layout, name)}:${port}`;
+  }
+
   #newProcess(settings: ProcessSettings): ClusterProcess {
-    const process = new ClusterProcess(settings);
-    process.onExit(() => {
-      if (!process.died) return;
+    const child = new ClusterProcess(settings);
+    child.onExit(() => {
+      if (!child.died) return;
       const reason = this.exercises === undefined ? '' : `\n${explainExit(settings.logFile)}`;
-      for (const listener of this.#deathListeners) listener(describeDeath(process) + reason);
+      for (const listener of this.#deathListeners) listener(describeDeath(child) + reason);
     });
-    return process;
+    return child;
   }
 
   async #findFreePorts(): Promise<NodePorts> {
@@ -304,7 +312,7 @@ export class Cluster {
     return ports;
   }
 
-  /** Saves the nodes, for the next start. */
+  /** Saves the nodes, and updates the settings with which each of them starts next. */
   #saveNodes(nodes: readonly ClusterNode[]): void {
     this.nodes = nodes;
     const record = { ...this.#layout.record, nodes: nodes.map(toNodeRecord) };
@@ -342,18 +350,21 @@ export class Cluster {
     const leader = await this.#leaderIfKnown();
     this.#admin?.close();
     this.#admin = null;
+
     const last = this.nodes.filter((node) => node.name === leader);
     const followers = this.nodes.filter((node) => node.name !== leader);
     for (const stage of [this.proxies, followers, last]) {
       const running = stage
         .map((entry) => entry.process)
-        .filter((entry) => entry.state !== 'stopped');
-      await Promise.all(running.map((process) => process.stop()));
+        .filter((child) => child.state !== 'stopped');
+      await Promise.all(running.map((child) => child.stop()));
     }
+
     process.off('exit', this.#killAll);
   }
 
   async #start(child: ClusterProcess): Promise<void> {
+    // If this process exits before `stopAll`, it kills its children. Without `off`, each start would add a listener.
     process.off('exit', this.#killAll);
     process.on('exit', this.#killAll);
     await child.start();
@@ -377,7 +388,7 @@ export class Cluster {
   }
 
   #throwIfAnyDied(): void {
-    const dead = this.#processes().find((process) => process.died);
+    const dead = this.#processes().find((child) => child.died);
     if (dead === undefined) return;
     const code = dead.exit?.code === WRONG_SETTINGS_EXIT_CODE ? 'wrong-settings' : 'ended-early';
     throw new ClusterError(code, `${describeDeath(dead)}:\n${explainExit(dead.settings.logFile)}`);

@@ -6,6 +6,7 @@ import { shellQuote } from '#core/text/shell-quote.js';
 import { AtomicFile } from '#runtime/lifecycle/atomic-file.js';
 import type { Cluster } from './cluster.js';
 import { ARCHIVER_HOST, FILES } from './plan.js';
+import { requireRoot } from './queries.js';
 import { COMMAND, Failure, until } from './terminal.js';
 
 /**
@@ -18,7 +19,7 @@ export async function backup(cluster: Cluster, file: string): Promise<void> {
   if (file.startsWith(cluster.folder + sep))
     throw new Failure(`\`down\` deletes ${cluster.folder}. Choose another folder.`);
   await cluster.skipUnreachable();
-  await cluster.requireRoot();
+  await requireRoot(cluster);
   const output = new AtomicFile(file, { replaces: false });
   try {
     const ssh = cluster.spawn(cluster.client, 'relevo backup -', ['ignore', 'pipe', 'inherit']);
@@ -42,7 +43,7 @@ export async function checkArchive(
 ): Promise<{ readonly works: boolean; readonly text: string }> {
   const { folder, plan } = cluster;
   const host = plan.hosts.find(({ name }) => name === ARCHIVER_HOST);
-  if (host === undefined || !cluster.runs(host))
+  if (host === undefined || !cluster.isRunning(host))
     return {
       works: false,
       text: `The archive ${plan.archive} has stopped, because ${ARCHIVER_HOST} does not run.`,
@@ -81,7 +82,7 @@ export async function waitForArchive(cluster: Cluster): Promise<void> {
   // An archiver reports at its start, and then only once in each interval. A restarted proxy has no report yet.
   let archive = await checkArchive(cluster);
   if (!archive.works) {
-    await cluster.must(ARCHIVER_HOST, 'sudo systemctl restart relevo-archive');
+    await cluster.runOrThrow(ARCHIVER_HOST, 'sudo systemctl restart relevo-archive');
     await until(
       2,
       () => archive.text,

@@ -1,26 +1,20 @@
 /** A cluster that `up` has made, and the way to its hosts: ssh, with the cluster's own key and configuration. */
 import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import type { Ec2, Instance } from './ec2.js';
 import { FILES, isInstalled, readPlan, savePlan, type Host, type Plan } from './plan.js';
+import { LOGIN, writeSshConfig } from './ssh-config.js';
 import { explainSsh, type SshFailure } from './ssh-failure.js';
 import { COMMAND, Failure, run, waitFor, type Output } from './terminal.js';
 
 /** The exit status of ssh if it gets no connection. */
 const SSH_FAILED = 255;
-/** Exit statuses of `relevo`: the cluster has refused the request; it accepts writes, but a node is not healthy. */
-const REFUSED = 2;
-const DEGRADED = [5, 6];
 
-/**
- * Everybody can read the arguments of a process, so the login travels as a variable.
- * Ubuntu's sshd accepts names that begin with LC_.
- */
-const LOGIN = 'LC_RELEVO_USER';
 const SSH_ENVIRONMENT = { ...process.env, [LOGIN]: process.env['RELEVO_USER'] };
+/** Begins each line on a host: it turns the login that ssh has sent into RELEVO_USER again. */
 const TAKE_LOGIN = `[ -z "$${LOGIN}" ] || export RELEVO_USER="$${LOGIN}"; unset ${LOGIN}`;
 
 export class Cluster {
@@ -50,9 +44,9 @@ export class Cluster {
 
   /** The host on which to run `relevo`: the client, else a proxy, else a node. */
   get client(): string {
-    return (
-      this.plan.hosts.findLast((host) => this.runs(host) && isInstalled(host))?.name ?? 'proxy'
-    );
+    const usable = this.plan.hosts.findLast((host) => this.isRunning(host) && isInstalled(host));
+    // Every plan has this proxy. If it does not run either, a command on it fails with the reason and the remedy.
+    return usable?.name ?? 'proxy';
   }
 
   save(): void {
@@ -61,34 +55,13 @@ export class Cluster {
 
   /** The options with which ssh and scp know each host by its name. */
   get sshOptions(): string[] {
-    return ['-F', join(this.folder, 'ssh-config')];
+    return ['-F', join(this.folder, FILES.sshConfig)];
   }
 
-  /** Lists the instances again, because their public addresses change at each start. */
+  /** Lists the instances again and rewrites the configuration of ssh, because public addresses change at each start. */
   async refresh(): Promise<readonly Instance[]> {
     this.#instances = await this.ec2.list();
-    const { folder } = this;
-    const hosts = this.plan.hosts.flatMap((host) => {
-      const { id, publicAddress = null } = this.instanceOf(host) ?? {};
-      // ssh remembers the host's key under the instance, because addresses come and go.
-      return publicAddress === null
-        ? []
-        : [`Host ${host.name}`, `  HostName ${publicAddress}`, `  HostKeyAlias ${id}`];
-    });
-    const shared = [
-      'User ubuntu',
-      `IdentityFile "${join(folder, FILES.sshKey)}"`,
-      `UserKnownHostsFile "${join(folder, 'known-hosts')}"`,
-      'IdentitiesOnly yes',
-      'BatchMode yes',
-      'StrictHostKeyChecking accept-new',
-      'ConnectTimeout 10',
-      'ServerAliveInterval 15',
-      'LogLevel ERROR',
-      `SendEnv ${LOGIN}`,
-    ];
-    const lines = [...hosts, 'Host *', ...shared.map((line) => `  ${line}`)];
-    writeFileSync(join(folder, 'ssh-config'), `${lines.join('\n')}\n`);
+    writeSshConfig(this.folder, this.plan.hosts, (host) => this.instanceOf(host));
     return this.#instances;
   }
 
@@ -100,7 +73,7 @@ export class Cluster {
 
   /** Tries ssh once to each running host, and returns the failures. */
   async trySsh(): Promise<{ failures: SshFailure[]; othersAnswer: boolean }> {
-    const running = this.plan.hosts.filter((host) => this.runs(host));
+    const running = this.plan.hosts.filter((host) => this.isRunning(host));
     const results = await Promise.all(
       running.map(async ({ name }) => {
         const { status, err } = await run('ssh', [...this.sshOptions, name, 'true']);
@@ -132,39 +105,8 @@ export class Cluster {
     throw new Failure(`The cluster ${this.ec2.label} is not finished. Run: ${COMMAND} up`);
   }
 
-  /** Rejects with a `Failure` if the cluster has users, and RELEVO_USER lacks the role root. */
-  async requireRoot(): Promise<void> {
-    const { status, err } = await this.run(this.client, 'relevo user list');
-    // Only a wrong login is refused. Without the role root, the list is incomplete, and a note says so.
-    if (status !== REFUSED && !err.includes('role root')) return;
-    throw new Failure(
-      `${status === REFUSED ? err : ''}This needs a user with the role root. Run \`export RELEVO_USER=root:PASSWORD\` with your password, and repeat the command.`,
-    );
-  }
-
-  /** A degraded cluster accepts writes, but has a node that is not healthy. `report` is the text for the user. */
-  async health(): Promise<{ state: 'healthy' | 'degraded' | 'down'; report: string }> {
-    if (!this.plan.hosts.some((host) => this.runs(host))) return { state: 'down', report: '' };
-    // This needs no login, and a wrong one must not look like an outage.
-    const { status, out, err } = await this.run(this.client, 'env -u RELEVO_USER relevo cluster');
-    const report = `${out}${err}`;
-    if (status === 0) return { state: 'healthy', report };
-    return { state: DEGRADED.includes(status) ? 'degraded' : 'down', report };
-  }
-
-  /**
-   * Whether the node with this id is healthy and may vote. A cluster can be healthy while the node is a
-   * learner, or no member.
-   */
-  async isHealthyVoter(id: number): Promise<boolean> {
-    const { out } = await this.run(this.client, 'env -u RELEVO_USER relevo cluster -o json');
-    const { nodes = [] } = JSON.parse(out || '{}') as {
-      nodes?: { counts: boolean; state?: { nodeId: number } }[];
-    };
-    return nodes.some(({ counts, state }) => counts && state?.nodeId === id);
-  }
-
-  runs(host: Host): boolean {
+  /** Whether the host's instance runs, and `skipUnreachable` has not left it out. */
+  isRunning(host: Host): boolean {
     return (
       this.instanceOf(host)?.state === 'running' &&
       !this.#unreachable.some(({ name }) => name === host.name)
@@ -177,12 +119,12 @@ export class Cluster {
   }
 
   /** Returns the instance of the host with this name. Throws a `Failure` unless it runs. */
-  running(name: string): Instance {
+  requireRunning(name: string): Instance {
     const host = this.plan.hosts.find((each) => each.name === name);
     const names = this.plan.hosts.map((each) => each.name).join(', ');
     if (host === undefined) throw new Failure(`There is no host ${name}. The hosts are ${names}.`);
     const instance = this.instanceOf(host);
-    if (instance !== undefined && this.runs(host)) return instance;
+    if (instance !== undefined && this.isRunning(host)) return instance;
     throw new Failure(this.explainAbsence(host));
   }
 
@@ -211,7 +153,7 @@ export class Cluster {
    * Like `run`, but returns the standard output, and throws a `Failure` if the line fails.
    * `what` describes it for the error.
    */
-  async must(name: string, line: string, what = `\`${line}\``): Promise<string> {
+  async runOrThrow(name: string, line: string, what = `\`${line}\``): Promise<string> {
     const { status, out, err } = await this.run(name, line);
     if (status !== 0)
       throw new Failure(`On ${name}, ${what} has failed:\n${`${out}${err}`.trimEnd()}`);
@@ -253,8 +195,9 @@ export class Cluster {
     return status ?? 1;
   }
 
+  /** The arguments with which ssh runs the line. Throws a `Failure` unless the host runs. */
   #sshWords(name: string, line: string): string[] {
-    this.running(name);
+    this.requireRunning(name);
     return [...this.sshOptions, name, `${TAKE_LOGIN}; ${line}`];
   }
 }

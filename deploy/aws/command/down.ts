@@ -45,7 +45,7 @@ async function warnOfStoppedArchive(cluster: Cluster): Promise<void> {
 /** The archiver saves its last changes when it stops, and needs the nodes for that. */
 async function stopArchiver(cluster: Cluster): Promise<void> {
   await cluster
-    .must(ARCHIVER_HOST, 'sudo systemctl stop relevo-archive')
+    .runOrThrow(ARCHIVER_HOST, 'sudo systemctl stop relevo-archive')
     .catch((error: unknown) => {
       if (!(error instanceof Failure)) throw error;
       console.log('The archiver cannot be reached, so the archive may lack the last writes.');

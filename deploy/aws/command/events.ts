@@ -22,7 +22,7 @@ interface State {
 export async function readEvents(cluster: Cluster, since: number) {
   const names = new Map<number, string>();
   const events: HostEvent[] = [];
-  for (const proxy of proxiesOf(cluster.plan).filter((host) => cluster.runs(host))) {
+  for (const proxy of proxiesOf(cluster.plan).filter((host) => cluster.isRunning(host))) {
     const { status, feed } = await readState(cluster, proxy.name);
     const fromMs = status.atMs - (performance.now() - since);
     for (const { node, name } of status.members) names.set(node, name);
@@ -36,7 +36,8 @@ export async function readEvents(cluster: Cluster, since: number) {
 }
 
 async function readState(cluster: Cluster, proxy: string): Promise<State> {
-  const [, secret = ''] = /#token=(\S+)/.exec(await cluster.must(proxy, 'relevo-dashboard')) ?? [];
+  const [, secret = ''] =
+    /#token=(\S+)/.exec(await cluster.runOrThrow(proxy, 'relevo-dashboard')) ?? [];
   const call = async <Answer>(path: string, option: string, value: string): Promise<Answer> => {
     // The secrets go through the input of curl, because everybody can read its arguments.
     const line = `curl -sS --noproxy '*' --max-time 10 --config - http://127.0.0.1:8080/api/${path} 2>&1`;

@@ -19,7 +19,7 @@ import {
   type Installation,
   type Plan,
 } from './plan.js';
-import { Failure, must } from './terminal.js';
+import { Failure, runOrThrow } from './terminal.js';
 
 /** The name in the certificate of the user's own program. */
 export const APP = 'app';
@@ -39,7 +39,7 @@ export async function buildRelease(folder: string): Promise<string> {
   console.log('Building the release ...');
   const work = join(folder, FILES.releases, 'building');
   const words = ['tools/package/pack.js', '--no-types', '--out', work];
-  const packed = (await must('The build', process.execPath, words)).trim();
+  const packed = (await runOrThrow('The build', process.execPath, words)).trim();
   const release = checksum(readFileSync(packed));
   renameSync(packed, join(work, ARTEFACT));
   rmSync(`${packed}.sha256`);
@@ -167,14 +167,14 @@ export async function matchHost(cluster: Cluster, host: Host, release: string): 
       'sudo rm -f /etc/relevo/archive.env',
     );
   }
-  await cluster.must(host.name, `rm -rf ${INCOMING} && mkdir -m 700 ${INCOMING}`);
-  await must(`The copy to ${host.name}`, 'scp', [
+  await cluster.runOrThrow(host.name, `rm -rf ${INCOMING} && mkdir -m 700 ${INCOMING}`);
+  await runOrThrow(`The copy to ${host.name}`, 'scp', [
     ...cluster.sshOptions,
     '-r',
     ...files,
     `${host.name}:${INCOMING}/`,
   ]);
-  await cluster.must(host.name, lines.join('\n'), 'the installation');
+  await cluster.runOrThrow(host.name, lines.join('\n'), 'the installation');
 }
 
 function roleOf(plan: Plan, host: Host): string[] {

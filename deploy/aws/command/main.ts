@@ -172,6 +172,6 @@ function ssh(cluster: Cluster, name: string): Promise<number> {
 function dashboard(cluster: Cluster): Promise<number> {
   // Without the second option, the address could show the dashboard of a local cluster.
   const tunnel = ['-L', '127.0.0.1:8080:127.0.0.1:8080', '-o', 'ExitOnForwardFailure=yes'];
-  const proxy = proxiesOf(cluster.plan).find((host) => cluster.runs(host));
+  const proxy = proxiesOf(cluster.plan).find((host) => cluster.isRunning(host));
   return cluster.runInTerminal(proxy?.name ?? 'proxy', 'relevo-dashboard', tunnel);
 }

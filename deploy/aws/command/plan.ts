@@ -16,6 +16,7 @@ import { writeAtomically } from '#runtime/lifecycle/atomic-file.js';
 export const FILES = {
   plan: 'plan.json',
   sshKey: 'ssh-key',
+  sshConfig: 'ssh-config',
   settings: '.env',
   archiveEnv: 'archive.env',
   certificates: 'certificates',

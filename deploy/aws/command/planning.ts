@@ -8,7 +8,7 @@ import type { Ec2 } from './ec2.js';
 import { createPlan, FILES, layOutHosts, nodesOf, proxiesOf, readPlan, type Plan } from './plan.js';
 import { describePrice } from './price.js';
 import { DEFAULT_TYPES, describeType, fitHosts, readAccount } from './quota.js';
-import { COMMAND, confirm, Failure, must } from './terminal.js';
+import { COMMAND, confirm, Failure, runOrThrow } from './terminal.js';
 
 export interface UpOptions extends ChoiceOptions {
   readonly nodes?: string;
@@ -92,7 +92,7 @@ async function planNew(ec2: Ec2, options: UpOptions): Promise<Plan> {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const key = ['-q', '-t', 'ed25519', '-N', '', '-C', 'relevo', '-f', join(folder, FILES.sshKey)];
-  await must('Making the ssh key', 'ssh-keygen', key);
+  await runOrThrow('Making the ssh key', 'ssh-keygen', key);
   return plan;
 }
 

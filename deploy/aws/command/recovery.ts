@@ -46,7 +46,7 @@ export async function chooseSurvivor(
   await stopNodes(cluster, nodes);
   const survivors = await Promise.all(
     nodes.map(async ({ name }) => ({
-      ...(JSON.parse(await cluster.must(name, `${RECOVER} -o json`)) as Survivor),
+      ...(JSON.parse(await cluster.runOrThrow(name, `${RECOVER} -o json`)) as Survivor),
       name,
     })),
   );
@@ -69,10 +69,14 @@ export async function recoverFrom(cluster: Cluster, survivor: string): Promise<v
     `sudo test ! -e ${path} || sudo mv -T ${path} ${path}-$(date +%s)`;
   const nodes = await findNodesWithData(cluster);
   await stopNodes(cluster, nodes);
-  await cluster.must(survivor, setAside(`${DATA}.before-recovery`));
-  await cluster.must(survivor, `${RECOVER} --new-cluster --nodes ${addressesOf(nodesOf(plan))}`);
-  for (const { name } of nodes) if (name !== survivor) await cluster.must(name, setAside(DATA));
-  await cluster.must(survivor, 'sudo systemctl start --no-block relevo-node');
+  await cluster.runOrThrow(survivor, setAside(`${DATA}.before-recovery`));
+  await cluster.runOrThrow(
+    survivor,
+    `${RECOVER} --new-cluster --nodes ${addressesOf(nodesOf(plan))}`,
+  );
+  for (const { name } of nodes)
+    if (name !== survivor) await cluster.runOrThrow(name, setAside(DATA));
+  await cluster.runOrThrow(survivor, 'sudo systemctl start --no-block relevo-node');
   for (const node of nodesOf(plan)) if (node.name !== survivor) delete node.installed;
   plan.recovery = { survivor, step: 'recovered' };
   cluster.save();
@@ -81,7 +85,7 @@ export async function recoverFrom(cluster: Cluster, survivor: string): Promise<v
 
 async function findNodesWithData(cluster: Cluster): Promise<Host[]> {
   const found: Host[] = [];
-  for (const node of nodesOf(cluster.plan).filter((each) => cluster.runs(each))) {
+  for (const node of nodesOf(cluster.plan).filter((each) => cluster.isRunning(each))) {
     if ((await cluster.run(node.name, `sudo test -e ${DATA}/identity.json`)).status === 0)
       found.push(node);
   }
@@ -89,5 +93,5 @@ async function findNodesWithData(cluster: Cluster): Promise<Host[]> {
 }
 
 async function stopNodes(cluster: Cluster, nodes: readonly Host[]): Promise<void> {
-  for (const { name } of nodes) await cluster.must(name, 'sudo systemctl stop relevo-node');
+  for (const { name } of nodes) await cluster.runOrThrow(name, 'sudo systemctl stop relevo-node');
 }

@@ -41,7 +41,7 @@ export async function status(cluster: Cluster): Promise<number> {
   const health = await cluster.runInTerminal(cluster.client, 'relevo cluster');
   if (plan.appGroup !== undefined) console.log(`\n${describeApp(cluster)}`);
   const problems = plan.hosts
-    .filter((host) => !cluster.runs(host))
+    .filter((host) => !cluster.isRunning(host))
     .map((host) => cluster.explainAbsence(host));
   if (
     plan.hosts.some(
@@ -93,12 +93,14 @@ export function describeApp({ folder, plan }: Cluster): string {
 export async function files(cluster: Cluster): Promise<number> {
   cluster.requireFinished();
   const nodes = nodesOf(cluster.plan);
-  const running = nodes.filter((node) => cluster.runs(node));
+  const running = nodes.filter((node) => cluster.isRunning(node));
   if (running.length === 0) throw new Failure(`No node runs. Run: ${COMMAND} up`);
   let texts: string[] = [];
   for (let attempt = 0; attempt < COMPARISONS_MAX && new Set(texts).size !== 1; attempt += 1) {
     if (attempt > 0) await sleep(1_000);
-    texts = await Promise.all(running.map(({ name }) => cluster.must(name, `sudo cat ${KEYS}`)));
+    texts = await Promise.all(
+      running.map(({ name }) => cluster.runOrThrow(name, `sudo cat ${KEYS}`)),
+    );
   }
   for (const node of nodes) {
     const lines = texts[running.indexOf(node)]?.trimEnd().split('\n');

@@ -41,7 +41,7 @@ export async function run(
 }
 
 /** Like `run`, but returns the standard output, and rejects if the program fails. `what` describes it for the error. */
-export async function must(
+export async function runOrThrow(
   what: string,
   program: string,
   words: readonly string[],
@@ -52,10 +52,10 @@ export async function must(
   return out;
 }
 
-/** Runs the command `relevo` of this clone, like `must`. */
+/** Runs the command `relevo` of this clone, like `runOrThrow`. */
 export function relevo(words: readonly string[], options?: RunOptions): Promise<string> {
   const program = resolve('dist/services/client/main.js');
-  return must(`relevo ${words[0]}`, process.execPath, [program, ...words], options);
+  return runOrThrow(`relevo ${words[0]}`, process.execPath, [program, ...words], options);
 }
 
 const explainMissing = (program: string) => (): never => {

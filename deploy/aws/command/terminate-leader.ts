@@ -10,6 +10,7 @@ import type { Cluster } from './cluster.js';
 import { readEvents } from './events.js';
 import { tellFailover, tellNoFailover } from './failover-story.js';
 import { nodesOf } from './plan.js';
+import { requireRoot } from './queries.js';
 import { COMMAND, Failure, until, waitFor } from './terminal.js';
 
 /**
@@ -41,7 +42,7 @@ interface Options {
 export async function terminateLeader(cluster: Cluster, options: Options): Promise<number> {
   cluster.requireFinished();
   refuseEndingNode(cluster);
-  await cluster.requireRoot();
+  await requireRoot(cluster);
   const { status } = await cluster.run(cluster.client, 'relevo cluster');
   if (!HAS_SPARE_NODE.includes(status)) {
     throw new Failure(
@@ -144,7 +145,7 @@ async function waitForSuccessor(
 }
 
 async function terminate(cluster: Cluster, leader: string, { orderly }: Options): Promise<void> {
-  const { id } = cluster.running(leader);
+  const { id } = cluster.requireRunning(leader);
   console.log(
     `Terminating the leader ${leader} (${id}) ${orderly ? 'after an orderly' : 'without a'} shutdown ...`,
   );

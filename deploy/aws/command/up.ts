@@ -32,6 +32,7 @@ import {
   type Plan,
 } from './plan.js';
 import { planCluster, type UpOptions } from './planning.js';
+import { isHealthyVoter, readHealth, requireRoot } from './queries.js';
 import { chooseSurvivor, recoverFrom } from './recovery.js';
 import { describeApp } from './status.js';
 import { COMMAND, Failure, until, waitFor, type Consent } from './terminal.js';
@@ -83,11 +84,11 @@ export async function replace(cluster: Cluster, consent: Consent): Promise<void>
 
   const lost = findLostNodes(plan, missing);
   // An interrupted run may have given the data to a new node, without noting that.
-  if (needsSurvivor(plan, lost) && (await cluster.health()).state === 'down')
+  if (needsSurvivor(plan, lost) && (await readHealth(cluster)).state === 'down')
     await chooseSurvivor(cluster, lost, consent);
   if (plan.recovery?.step === 'chosen') await recoverFrom(cluster, plan.recovery.survivor);
   // A missing login must show before a new instance costs money.
-  else if (lost.length > 0) await cluster.requireRoot();
+  else if (lost.length > 0) await requireRoot(cluster);
 
   await launchHosts(cluster, missing);
   await reconcileHosts(cluster);
@@ -168,7 +169,12 @@ async function renewCertificates(cluster: Cluster): Promise<void> {
   for (const host of hosts) {
     const { installed } = host;
     // `reconcileHosts` later gives a new or changing host its certificates, with all else that it lacks.
-    if (installed === undefined || !isInstalled(host) || !cluster.runs(host) || host.isChanging)
+    if (
+      installed === undefined ||
+      !isInstalled(host) ||
+      !cluster.isRunning(host) ||
+      host.isChanging
+    )
       continue;
 
     const wanted = describeInstallation(cluster, host, installed.release);
@@ -274,10 +280,10 @@ async function installInParallel(
 async function rejoin(cluster: Cluster, node: Host, release: string): Promise<void> {
   const id = nodesOf(cluster.plan).indexOf(node) + 1;
   // An interrupted run may have done this already. If it has done only a part, `member replace` continues.
-  if (!(await cluster.isHealthyVoter(id)))
+  if (!(await isHealthyVoter(cluster, id)))
     await waitFor(
       `${node.name} to get the data`,
-      cluster.must(cluster.client, `relevo member replace ${id}`),
+      cluster.runOrThrow(cluster.client, `relevo member replace ${id}`),
     );
   noteInstalled(cluster, node, release);
   console.log(`${node.name} has the data, and is a voter again.`);
@@ -325,7 +331,7 @@ async function waitUntilHealthy(cluster: Cluster): Promise<void> {
   const complaint = () =>
     `${report}The cluster is not healthy. To see why, run: ${COMMAND} client doctor`;
   const healthy = until(2, complaint, async () => {
-    const health = await cluster.health();
+    const health = await readHealth(cluster);
     report = health.report;
     return health.state === 'healthy';
   });
@@ -336,7 +342,7 @@ async function finish(cluster: Cluster): Promise<void> {
   const { ec2, plan } = cluster;
   await waitUntilHealthy(cluster);
   if (!plan.hasServed && plan.isRestored !== true) {
-    const answer = await cluster.must(cluster.client, 'relevo set greeting hello');
+    const answer = await cluster.runOrThrow(cluster.client, 'relevo set greeting hello');
     console.log(`relevo set greeting hello: ${answer.trim()}`);
   }
 

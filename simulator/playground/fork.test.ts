@@ -144,6 +144,25 @@ describe('a fork of a cluster', () => {
   });
 });
 
+test('the former leader waits for a majority of the voters, and does not count a learner', () => {
+  const before = elected();
+  const leader = leaderOf(before);
+  const [late, absent] = followersOf(before) as [number, number];
+  done(before, { type: 'add-node' });
+  until(before, () => before.status(0).members.at(-1)?.status?.learners.length === 1);
+  const files = filesOf(before);
+  const fork = forked(files.map((one) => ({ ...one, down: [late, absent].includes(one.node) })));
+  fork.advance(200);
+  expect(memberOf(fork, leader).status?.learners).toHaveLength(1);
+
+  done(fork, { type: 'start', node: late });
+  until(fork, () => leaderOf(fork) !== 0);
+
+  expect(leaderOf(fork)).toBe(leader);
+  // No election timer has expired yet.
+  expect(fork.atMs).toBeLessThan(900);
+});
+
 test('a fork of a cluster without a leader says so', () => {
   const playground = elected();
   for (const { node } of playground.status().members) done(playground, { type: 'kill', node });

@@ -195,7 +195,7 @@ export class PlaygroundWorld extends Simulation<WorldEvent> {
     );
   }
 
-  /** Makes the node campaign as soon as it is connected to a majority. */
+  /** Makes the node campaign as soon as it is connected to a majority of the voters. */
   campaignSoon(node: SimulatedNode): void {
     this.later(CAMPAIGN_RETRY_MS, { type: 'campaign', node, attempts: 0 });
   }
@@ -221,10 +221,12 @@ export class PlaygroundWorld extends Simulation<WorldEvent> {
   private campaign(node: SimulatedNode, attempts: number): void {
     const { replica } = node;
     if (replica?.raft.role !== 'follower' || replica.raft.leader !== null) return;
+
+    const { voters } = replica.raft.membership;
     const connected = this.nodes.filter(
-      (peer) => peer !== node && node.peers.isLinkedTo(peer.number),
+      (peer) => peer !== node && voters.includes(peer.id) && node.peers.isLinkedTo(peer.number),
     ).length;
-    const hasQuorum = 2 * (connected + 1) > replica.raft.membership.voters.length;
+    const hasQuorum = 2 * (connected + 1) > voters.length;
     if (hasQuorum) this.guard(node, () => node.expireElectionTimer());
     else if (attempts < CAMPAIGN_ATTEMPTS_MAX)
       this.later(CAMPAIGN_RETRY_MS, { type: 'campaign', node, attempts: attempts + 1 });

@@ -7,7 +7,7 @@ import type { SimulatedNode } from '../cluster/node/node.js';
 import { describeRequest, toClientAction, type CallAction, type Calls } from './calls.js';
 import { describeLoss, type Faults } from './faults.js';
 import type { Action, ActionResult, NetworkAction, NodeActionType } from './types.js';
-import type { PlaygroundWorld } from './world.js';
+import { NO_NODE, type PlaygroundWorld } from './world.js';
 
 const DONE: ActionResult = Object.freeze({ ok: true });
 const VOTERS_MAX = 7;
@@ -43,7 +43,7 @@ export class ActionExecutor {
         return this.network(action);
       case 'heal':
         if (!this.faults.heal()) return refuse(phrase('no-faults'));
-        return this.report(0, phrase('healed'));
+        return this.report(NO_NODE, phrase('healed'));
       case 'add-node':
         return this.add();
       case 'transfer':
@@ -56,19 +56,19 @@ export class ActionExecutor {
   }
 
   private call(action: CallAction): ActionResult {
-    const manualClient = this.world.client(action.via === 'proxy' ? 0 : action.via);
+    const manualClient = this.world.client(action.via === 'proxy' ? NO_NODE : action.via);
     if (manualClient === null) return refuse(phrase('no-such-node', { node: action.via }));
     const call = this.calls.add(action, this.world.now);
     const values = { call, Request: describeRequest(action), node: action.via };
     this.world.report(
-      0,
+      NO_NODE,
       'call',
       phrase(action.via === 'proxy' ? 'call-to-proxy' : 'call-to-node', values),
     );
     this.world.guard(manualClient, () => {
       manualClient.call(toClientAction(action), action, (settlement, answer) => {
         this.world.report(
-          0,
+          NO_NODE,
           'answer',
           this.calls.complete(call, settlement, answer, this.world.now),
         );
@@ -148,7 +148,10 @@ export class ActionExecutor {
           type === 'cut' ? this.faults.cut(sender, receiver) : this.faults.mend(sender, receiver);
         if (!done)
           return refuse(type === 'cut' ? phrase('link-already-cut') : phrase('link-not-cut'));
-        return this.report(0, phrase(type === 'cut' ? 'link-cut' : 'link-restored', { from, to }));
+        return this.report(
+          NO_NODE,
+          phrase(type === 'cut' ? 'link-cut' : 'link-restored', { from, to }),
+        );
       }),
     );
   }
@@ -172,13 +175,13 @@ export class ActionExecutor {
     if (!isRaft) return refuse(phrase('message-reliable'));
     this.world.network.drop(number);
     const [from, to] = [this.world.name(flight.from), this.world.name(flight.to)];
-    return this.report(0, phrase('message-dropped', { from: from.node, to: to.node }));
+    return this.report(NO_NODE, phrase('message-dropped', { from: from.node, to: to.node }));
   }
 
   private network({ linkMs, jitter, loss }: NetworkAction): ActionResult {
     if (!this.faults.network(linkMs, jitter, loss)) return refuse(phrase('network-unchanged'));
     const values = { ms: linkMs.toFixed(0), jitter: (jitter * 100).toFixed(0) };
-    return this.report(0, phrase('network-changed', { ...values, Loss: describeLoss(loss) }));
+    return this.report(NO_NODE, phrase('network-changed', { ...values, Loss: describeLoss(loss) }));
   }
 
   private add(): ActionResult {
@@ -220,7 +223,7 @@ export class ActionExecutor {
     if (waiting.length < 2) return refuse(phrase('too-few-timers'));
     const first = Math.min(...waiting.map(({ leftMs }) => leftMs));
     const code = this.world.leader === null ? 'timers-aligned' : 'timers-aligned-with-leader';
-    this.report(0, phrase(code, { ms: first.toFixed(0) }));
+    this.report(NO_NODE, phrase(code, { ms: first.toFixed(0) }));
     for (const { node, leftMs } of waiting) {
       if (leftMs > first) this.world.guard(node, () => node.leap(leftMs - first));
     }

@@ -2,13 +2,13 @@
 import { Outcome, RequestKind } from '#core/envelope/frames.js';
 import type { WireMessage } from '../cluster/process.js';
 import type { MessageInFlight, MessageKind } from './types.js';
-import type { PlaygroundWorld } from './world.js';
+import { NO_NODE, type PlaygroundWorld } from './world.js';
 
 /** Leaves out the messages that have no `MessageKind`, such as greetings and refusals. */
 export function listMessages(world: PlaygroundWorld): readonly MessageInFlight[] {
   const nameOf = (process: number): string => {
     const { node, name } = world.name(process);
-    return node !== 0 || process === world.proxy.number ? name : 'client';
+    return node !== NO_NODE || process === world.proxy.number ? name : 'client';
   };
   return world.network.flights().flatMap(({ from, to, message, sentAt, dueAt }) => {
     const kind = readCheckOf(message) ?? kindOf(message);

@@ -32,6 +32,8 @@ import { PlaygroundWatch, type LastStatus } from './watch.js';
 const NODES_MAX = 14;
 /** Processes are numbered: first all possible nodes, then the proxy, then the clients. */
 const PROXY = NODES_MAX;
+/** Takes the place of a node's id for what belongs to no node, such as the proxy and the clients. */
+export const NO_NODE = 0;
 const CHECK_INTERVAL_MS = 1_000;
 const CAMPAIGN_RETRY_MS = 10;
 const CAMPAIGN_ATTEMPTS_MAX = 300;
@@ -70,23 +72,29 @@ export class PlaygroundWorld extends Simulation<WorldEvent> {
       rules,
       ...(forked === null ? {} : { clusterId: forked.clusterId }),
     });
+
     const { heartbeatMs, electionTimeoutMsMin: electionMs } = this.plan;
     const linkMs = start.linkMs ?? DEFAULTS.linkMs;
     this.conditions = { linkMs, jitter: JITTER, loss: 0, heartbeatMs, electionMs };
     this.identities = assignIdentities(forked);
     this.voters = this.identities.slice(0, start.nodes).map(({ id }) => id);
     this.invariants = this.makeInvariants(forked, rules);
+
+    // The parts get this world before it is complete. That is safe, because no node or proxy runs before `begin`.
+    // Keep their order: all but the watch draw from `random`, so a saved script would replay differently.
     this.watch = new PlaygroundWatch(this);
     for (let i = 0; i < start.nodes; i += 1) this.makeMember();
     const ids = this.identities.map(({ id }) => id);
     this.proxy = new SimulatedProxy(this, PROXY, 'proxy', this.rate(), this.nodes, ids);
     this.put(this.proxy);
-    this.addClient(0, this.proxy);
+    this.addClient(NO_NODE, this.proxy);
     for (const node of this.nodes) this.addClient(node.id, node);
     this.operator = this.makeOperator();
+
     this.begin(forked);
   }
 
+  /** Always true: the parts of the random simulator inject no faults here. Only the user does. */
   get isCalm(): boolean {
     return true;
   }
@@ -123,7 +131,7 @@ export class PlaygroundWorld extends Simulation<WorldEvent> {
     return leaders[0] ?? null;
   }
 
-  /** Returns the client of the node with this id. The id 0 returns the client of the proxy. */
+  /** Returns the client of the node with this id. `NO_NODE` returns the client of the proxy. */
   client(id: number): ManualClient | null {
     return this.clients.get(id) ?? null;
   }
@@ -142,23 +150,23 @@ export class PlaygroundWorld extends Simulation<WorldEvent> {
   }
 
   addClient(id: number, endpoint: Process): void {
-    const name = id === 0 ? 'client' : `client of ${endpoint.name}`;
+    const name = id === NO_NODE ? 'client' : `client of ${endpoint.name}`;
     const manualClient = new ManualClient(this, PROXY + 1 + this.clients.size, name, endpoint);
     this.put(manualClient);
     this.clients.set(id, manualClient);
     manualClient.start();
   }
 
-  /** Identifies a process by its number. `node` is 0 for the proxy and for clients. */
+  /** Identifies a process by its number. `node` is `NO_NODE` for the proxy and for clients. */
   name(process: number): { readonly node: number; readonly name: string } {
     const node = this.nodes[process];
     if (node !== undefined) return { node: node.id, name: node.name };
-    if (process === PROXY) return { node: 0, name: this.proxy.name };
+    if (process === PROXY) return { node: NO_NODE, name: this.proxy.name };
     const manualClient = [...this.clients.values()].find(({ number }) => number === process);
-    return { node: 0, name: manualClient?.name ?? '' };
+    return { node: NO_NODE, name: manualClient?.name ?? '' };
   }
 
-  /** Advances the time to this moment, unless an event comes first. */
+  /** Advances the time to this moment, and handles no event. If an event is due by then, the time does not change. */
   wait(until: number): void {
     if (until > this.now && until < this.nextTime) this.run(until);
   }
@@ -177,16 +185,16 @@ export class PlaygroundWorld extends Simulation<WorldEvent> {
   }
 
   proxyReported({ kind, phrase: Fact }: ClusterEvent): void {
-    this.report(0, kind, phrase('of-proxy', { Fact }));
+    this.report(NO_NODE, kind, phrase('of-proxy', { Fact }));
   }
 
-  /** Adds an event to the feed. `node` is 0 if the event belongs to no node. */
+  /** Adds an event to the feed. `node` is the id of its node, or `NO_NODE`. */
   report(node: number, kind: string, event: Phrase): void {
     this.feed.push({ atMs: this.now, node, ...feedEvent(kind, event) });
   }
 
   /** The feed names only the property. The checker's details, with ids and raw entries, are for developers. */
-  private reportViolation(violation: Violation, node = 0): void {
+  private reportViolation(violation: Violation, node = NO_NODE): void {
     this.broken.push(violation);
     this.report(
       node,

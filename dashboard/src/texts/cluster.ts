@@ -301,6 +301,7 @@ export const CLUSTER_TEXTS = {
     'dans l’instantané, ou non chargée',
   ],
   'not known to be committed': ['no consta como confirmada', 'validation inconnue'],
+  // `{text}` comes from the node in English, so the translations leave it out.
   'entry {index} of term {term}: {text} ({state})': [
     'entrada {index} del mandato {term} ({state})',
     'entrée {index} du mandat {term} ({state})',

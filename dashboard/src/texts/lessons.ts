@@ -165,8 +165,8 @@ export const LESSON_TEXTS = {
     'Entrées du journal : en pointillé, elle manque ; étroite ou avec ∗, aucun utilisateur ne l’a écrite.',
   ],
   'Votes: ✓ granted, ✗ rejected. A dashed outline marks a pre-vote (a trial vote).': [
-    '✓ y ✗ son respuestas a un candidato. Un borde discontinuo indica un voto previo, que no compromete.',
-    '✓ et ✗ sont des réponses à un candidat. Un bord en pointillé indique un pré-vote, qui n’engage à rien.',
+    'Votos: ✓ concedido, ✗ rechazado. Un borde discontinuo indica un voto previo, que no compromete.',
+    'Votes : ✓ accordé, ✗ refusé. Un bord en pointillé indique un pré-vote, qui n’engage à rien.',
   ],
   'Links: ● connected, – not connected, ✂ cut.': [
     'Enlaces: ● conectado, – sin conexión, ✂ cortado.',
@@ -176,8 +176,8 @@ export const LESSON_TEXTS = {
   space: ['espacio', 'espace'],
   'play or pause': ['reproducir o pausar', 'lancer ou suspendre'],
   'step back or forward in time; at the end of the timeline, the playground runs its next event': [
-    'un paso atrás o adelante, también en las elecciones; en el último momento del simulador: el siguiente suceso',
-    'un pas en arrière ou en avant, aussi dans les élections ; au dernier instant du simulateur : l’événement suivant',
+    'un paso atrás o adelante en el tiempo; al final de la línea de tiempo, el simulador ejecuta su siguiente suceso',
+    'un pas en arrière ou en avant dans le temps ; à la fin de la chronologie, le simulateur exécute son événement suivant',
   ],
   'jump to the previous or next event': [
     'ir al suceso anterior o siguiente',

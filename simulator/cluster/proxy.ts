@@ -29,7 +29,7 @@ interface NodeLink {
 
 const REDIAL_MS_MIN = 20;
 const REDIAL_MS_MAX = 250;
-/** Only the watches of a flood use up their share of this. */
+/** Only floods use this up: one flood its own share, and several floods the memory for all watches. */
 const WATCH_MEMORY_BYTES = 1024 * 1024;
 
 export class SimulatedProxy extends Process {

@@ -34,6 +34,8 @@ export function mustRecover(world: World): void {
 
   world.trace.say(world.now, 'world', 'all is healed');
   world.faults.healRest();
+  // A flood is a fault too. While its watches fill a proxy's memory, a paused watch cannot resume.
+  world.flooder?.crash('leaves, because the faults are over');
   world.operator.paused = false;
   const { clients, leaseHolders, watchers, etcdClients } = world;
   for (const client of [...clients, ...leaseHolders, ...watchers, ...etcdClients])

@@ -105,6 +105,18 @@ describe('the prompt', () => {
     expect(readHistory(join(folder, 'history'))).toEqual(['get 2', 'get 1', 'set 1 1']);
   });
 
+  test('a line that was begun while a command ran continues at its end', async () => {
+    const desk = new Desk(folder);
+    await desk.shows('relevo> ');
+
+    await desk.type(`set 1 1${ENTER}ge`, 'relevo> ge');
+    await desk.type(`t 1${ENTER}`, 'relevo> ');
+
+    expect(readHistory(join(folder, 'history'))).toEqual(['get 1', 'set 1 1']);
+    desk.prompt.close();
+    await desk.ended;
+  });
+
   test('shows who leads, in which term', async () => {
     const desk = new Desk(folder);
     await desk.shows('relevo> ');
@@ -282,7 +294,9 @@ describe('the login of the prompt', () => {
 
   test('needs no variable', async () => {
     const desk = new Desk(folder);
-    await (await desk.world.connect(['127.0.0.1:2379'], {})).auth.addUser('root', null);
+    const admin = await desk.world.connect(['127.0.0.1:2379'], {});
+    await admin.auth.addUser('root', null);
+    await admin.close();
     const lines = ['auth enable', 'get a', ''];
     const screen = await desk.type(lines.join(ENTER), 'relevo: ');
     desk.prompt.close();

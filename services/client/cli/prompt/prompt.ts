@@ -136,7 +136,8 @@ export class Prompt {
     // Lines that were pasted together run without a prompt between them.
     if (this.#isClosed || this.#pendingLines.length > 0) return;
     readline.setPrompt(render(text));
-    readline.prompt();
+    // The user may have begun to type while the last command ran.
+    readline.prompt(/* preserveCursor */ true);
   }
 
   /** Returns a prompt such as `relevo[ada★ t3]> `, with the leader and its term as the proxy knows them. */

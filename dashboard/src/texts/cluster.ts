@@ -158,6 +158,7 @@ export const CLUSTER_TEXTS = {
     'battement {heartbeat}, aller-retour {trip}, pire retard {delay}',
   ],
   legend: ['leyenda', 'légende'],
+  '✓ yes, ✗ no': ['✓ sí, ✗ no', '✓ oui, ✗ non'],
   't2: term 2': ['t2: mandato 2', 't2 : mandat 2'],
   timer: ['plazo', 'délai'],
   vote: ['voto', 'vote'],
@@ -241,11 +242,11 @@ export const CLUSTER_TEXTS = {
   stalled: ['atascado', 'bloqué'],
   'reads, in turn': ['lecturas, por turnos', 'lectures, à tour de rôle'],
   'holds requests during elections': [
-    'retiene peticiones en elecciones',
+    'se llena mientras se elige líder',
     'se remplit pendant une élection',
   ],
   'last wait: {time} ({count} queued)': [
-    'última espera: {time} ({count} pet.)',
+    'última espera: {time} ({count} en cola)',
     '{count} req. : {time} d’attente',
   ],
   clients: ['clientes', 'clients'],

@@ -19,6 +19,7 @@ export function Legend({ hasLogs = true }: { hasLogs?: boolean }) {
           {renderItem('dot flight-heartbeat', t('heartbeat'))}
           {renderItem('dot flight-entries', t('entries'))}
           {renderItem('dot flight-vote', t('vote'))}
+          <li>{t('✓ yes, ✗ no')}</li>
           {hasLogs && renderItem('cell committed', t('committed'))}
           {hasLogs && renderItem('cell', t('not known to be committed'))}
         </>

@@ -64,7 +64,8 @@ export class LiveSource implements Source {
 
   /** Why the data browser cannot change keys, or null if it can. */
   get dataReadOnlyReason(): string | null {
-    return this.about.control ? null : t('read-only: the setting CONTROL of the proxy is off');
+    if (this.about.control) return null;
+    return t('this page is read-only: the setting CONTROL of the proxy is off');
   }
 
   async applyAction(action: Action): Promise<ActionAnswer> {

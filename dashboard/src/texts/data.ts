@@ -274,9 +274,9 @@ export const DATA_TEXTS = {
       'el clúster no ha respondido, así que no se sabe si se hizo; compruébelo antes de volver a intentarlo',
       'le cluster n’a pas répondu, on ne sait donc pas si cela a été fait ; vérifiez avant de réessayer',
     ],
-  'read-only: the setting CONTROL of the proxy is off': [
-    'solo lectura: el ajuste CONTROL del proxy está desactivado',
-    'lecture seule : le réglage CONTROL du proxy est désactivé',
+  'this page is read-only: the setting CONTROL of the proxy is off': [
+    'esta página es de solo lectura: el ajuste CONTROL del proxy está desactivado',
+    'cette page est en lecture seule : le réglage CONTROL du proxy est désactivé',
   ],
   'the reverse proxy has refused the request (HTTP {status})': [
     'el proxy inverso ha rechazado la petición (HTTP {status})',
@@ -286,10 +286,10 @@ export const DATA_TEXTS = {
     'Este panel necesita un código de acceso',
     'Ce tableau de bord demande un jeton',
   ],
-  'Enter the value of DASHBOARD_TOKEN. It is usually in the file .env on the host of the proxy. If a command has printed an address with #token=, open that instead.':
+  'Enter the value of DASHBOARD_TOKEN. Ask the operator of the cluster, or look in the file .env on the host of the proxy. If a command has printed an address with #token=, open that instead.':
     [
-      'Escriba el valor de DASHBOARD_TOKEN. Suele estar en el archivo .env de la máquina del proxy. Si un comando mostró una dirección con #token=, basta con abrirla.',
-      'Saisissez la valeur de DASHBOARD_TOKEN. Elle est en général dans le fichier .env de la machine du proxy. Si une commande a affiché une adresse avec #token=, il suffit de l’ouvrir.',
+      'Escriba el valor de DASHBOARD_TOKEN. Pídalo a quien administra el clúster, o búsquelo en el archivo .env de la máquina del proxy. Si un comando mostró una dirección con #token=, basta con abrirla.',
+      'Saisissez la valeur de DASHBOARD_TOKEN. Demandez-la à la personne qui gère le cluster, ou cherchez-la dans le fichier .env de la machine du proxy. Si une commande a affiché une adresse avec #token=, il suffit de l’ouvrir.',
     ],
   Token: ['Código de acceso', 'Jeton'],
   'The proxy does not accept this token.': [

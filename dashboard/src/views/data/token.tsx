@@ -24,7 +24,7 @@ export function TokenForm() {
       <h2>{t('This dashboard needs a token')}</h2>
       <p class="note">
         {t(
-          'Enter the value of DASHBOARD_TOKEN. It is usually in the file .env on the host of the proxy. If a command has printed an address with #token=, open that instead.',
+          'Enter the value of DASHBOARD_TOKEN. Ask the operator of the cluster, or look in the file .env on the host of the proxy. If a command has printed an address with #token=, open that instead.',
         )}
       </p>
       <label class="field">

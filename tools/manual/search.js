@@ -80,8 +80,12 @@ function excerptOf({ lines, found }) {
   const counts = lines.map(count);
   const words = lines[counts.indexOf(Math.max(...counts))].split(' ');
   const start = Math.max(0, words.findIndex(count) - EXCERPT_WORDS / 3);
-  return words
-    .slice(start, start + EXCERPT_WORDS)
-    .map((word) => (count(word) > 0 ? `<mark>${word}</mark>` : word))
-    .join(' ');
+  const end = start + EXCERPT_WORDS;
+
+  const quoted = words
+    .slice(start, end)
+    .map((word) => (count(word) > 0 ? `<mark>${word}</mark>` : word));
+  if (start > 0) quoted.unshift('…');
+  if (end < words.length) quoted.push('…');
+  return quoted.join(' ');
 }

@@ -95,6 +95,18 @@ class Server {
 let server: Server;
 beforeEach(() => (server = new Server()));
 
+test.each([
+  ['unanswered', false],
+  ['answered only in part', true],
+])('a request may not take the id of one that is %s', (_, hasAnswer) => {
+  const client = server.connect(USER);
+  client.send(1, { kind: RequestKind.watch });
+  if (hasAnswer) client.answer(/* more */ true);
+
+  client.send(1);
+  expect(client.refused).toMatchObject([{ id: 1, code: 'invalid' }]);
+});
+
 describe('the size of a request', () => {
   test('millions of empty fields are refused for every method', () => {
     const client = server.connect(USER);

@@ -122,6 +122,7 @@ test('the total is exact and within the limit, and every waiter is served when t
         } else all[at]?.[action](bytes);
         expect(memory.bytes).toBe(all.reduce((sum, each) => sum + each.bytes, 0));
         expect(memory.bytes).toBeLessThanOrEqual(100);
+        memory.checkInvariants();
       }
       for (const each of all) each.release();
       expect([memory.bytes, waitingCount]).toEqual([0, 0]);

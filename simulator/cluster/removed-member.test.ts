@@ -105,6 +105,14 @@ describe.each(['other', 'spare'] as const)('a removed node or a stranger (%s)', 
   });
 });
 
+test('a node with a working leader does not stop for outdated refusals', () => {
+  const { leader, follower, other, pass } = startCluster();
+  for (const { id } of [leader, other])
+    follower.step({ type: 'peer-admission', peer: id, refusal: REMOVAL });
+  pass(1_000);
+  expect([follower.isUp, follower.incarnation]).toEqual([true, 1]);
+});
+
 test('a node without a leader stops neither for a stranger, nor for one voter, nor for all followers', () => {
   const { leader, follower, other, spare, pass } = startCluster();
   leader.kill();

@@ -73,13 +73,12 @@ test('with a write in flight, the client redials the same proxy five times, and 
   expect(dialled).toEqual([FIRST_PROXY, ...redials, SECOND_PROXY]);
 });
 
-test.each([
-  ['write', GRACE_SECONDS],
-  ['leaderRead', 0],
-] as const)('a %s fails over from an isolated proxy after %i s', (kind, seconds) => {
-  const { session, dialled, sent } = withCallInFlight(RequestKind[kind]);
-  let now = 0;
-  for (; dialled.length === 1 && now < 20_000; now += STEP_MS) {
+/** Answers each ping as an isolated proxy does, until the client dials again or `until` comes. Returns that time. */
+function isolate(client: ReturnType<typeof withCallInFlight>, from: number, until: number): number {
+  const { session, dialled, sent } = client;
+  const dials = dialled.length;
+  let now = from;
+  for (; dialled.length === dials && now < until; now += STEP_MS) {
     session.handle({ type: 'tick' }, now);
     const pings = sent.splice(0).filter((request) => request.kind === RequestKind.ping);
     session.handle(
@@ -90,8 +89,27 @@ test.each([
       now,
     );
   }
-  expect(dialled).toEqual([FIRST_PROXY, SECOND_PROXY]);
+  return now;
+}
+
+test.each([
+  ['write', GRACE_SECONDS],
+  ['leaderRead', 0],
+] as const)('a %s fails over from an isolated proxy after %i s', (kind, seconds) => {
+  const client = withCallInFlight(RequestKind[kind]);
+  const now = isolate(client, 0, 20_000);
+  expect(client.dialled).toEqual([FIRST_PROXY, SECOND_PROXY]);
   expect(Math.floor(now / 1_000)).toBe(seconds);
+});
+
+test('a new connection gets the whole grace period', () => {
+  const client = withCallInFlight(RequestKind.write);
+  const resetAt = isolate(client, 0, 3_000);
+  client.session.handle({ type: 'lost', reason: 'reset', rejected: false }, resetAt);
+  client.session.handle({ type: 'connected', welcome: WELCOME }, resetAt);
+
+  const now = isolate(client, resetAt, 20_000);
+  expect(Math.floor((now - resetAt) / 1_000)).toBe(GRACE_SECONDS);
 });
 
 describe.each(['stopping', 'not-leader'] as const)('if a read gets %s during a write', (code) => {

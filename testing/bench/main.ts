@@ -60,7 +60,7 @@ const command: Command = new Command('npm run bench --')
   )
   .option('--rounds <count>', 'the number of turns of each system', parsePositive, 10)
   .option('--seconds <seconds>', `the length of a turn (usually ${TURN_SECONDS})`, parsePositive)
-  .option('--warm-up <seconds>', 'the length of the load before the turns', parsePositive, 5)
+  .option('--warm-up <seconds>', 'the length of the load before the turns', parsePositive, 30)
   .option('--delay <ms>', 'adds this time to each round trip (needs root on Linux)', parsePositive)
   .addOption(
     new Option('--etcd <path>', "etcd's program").default(NEWEST_ETCD, 'the built one, or etcd'),

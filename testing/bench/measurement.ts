@@ -21,6 +21,8 @@ export interface Plan {
   readonly warmUpMs: number;
 }
 
+/** A cluster counts as cold for this long after its load has begun. */
+const COLD_MS = 3_000;
 const RAMP_MS = 200;
 /** The shortest measurement of a failover. It begins `RAMP_MS` before the fault. */
 const FAILOVER_MS = 800;
@@ -40,24 +42,37 @@ export async function measureCase({ load, fault }: Case, plan: Plan): Promise<Sa
         callers: new Callers(plan.callersFor(system), system.endpoints, load),
       });
     }
-    const watchCosts: Partial<Sample>[] = [];
+
+    // Only a new cluster shows these figures, so they are measured once, and count for each round.
+    const firstFigures: Partial<Sample>[] = [];
     for (const { system, callers } of started) {
-      if (load.clients !== undefined) watchCosts.push(await measureWatches(system, callers));
-      await callers.run(0, plan.warmUpMs);
+      const watchCost = load.clients === undefined ? {} : await measureWatches(system, callers);
+      const coldRate = await warmUp(callers, plan.warmUpMs);
+      firstFigures.push(fault === undefined ? { ...watchCost, coldRate } : watchCost);
       await waitUntilIdle(system);
     }
+
     const samples = await takeTurns(started, plan.rounds, ({ system, callers }) => {
       if (fault === undefined) return measureLoad(system, callers, plan.turnMs);
       if (fault === 'restart') return measureRestart(system);
       return measureFailover(system, callers, plan.turnMs, fault);
     });
-    return samples.map((rounds, at) => rounds.map((sample) => ({ ...sample, ...watchCosts[at] })));
+    return samples.map((rounds, at) =>
+      rounds.map((sample) => ({ ...sample, ...firstFigures[at] })),
+    );
   } finally {
     for (const { system, callers } of started) {
       callers.stop();
       await system.stop();
     }
   }
+}
+
+/** Runs the load, so that Node optimizes its code. Returns the requests per second of the cold cluster. */
+async function warmUp(callers: Callers, warmUpMs: number): Promise<number> {
+  const { rate } = await callers.run(0, Math.min(COLD_MS, warmUpMs));
+  if (warmUpMs > COLD_MS) await callers.run(0, warmUpMs - COLD_MS);
+  return rate;
 }
 
 /** Opens the watches, and measures what they cost before the first event. This works only once for a cluster. */

@@ -25,3 +25,14 @@ test('the report also compares with etcd behind its own proxy', () => {
     '| multiple of grpc-proxy | 3.00 (3.00 to 3.00) | 2.00 (2.00 to 2.00) | |',
   );
 });
+
+test('the report shows the cold rate without a ratio, because it is not measured in turns', () => {
+  const samples = [60, 90].map((coldRate) => [{ coldRate, failed: 0 }]);
+
+  expect(formatReport(['.', 'etcd'], samples).replaceAll(/ +/g, ' ').split('\n')).toEqual([
+    '| | . | etcd |',
+    '| --- | --- | --- |',
+    '| the same, at the start of the warm-up | 60.0 | 90.0 |',
+    '| failed requests | 0 | 0 |',
+  ]);
+});

@@ -5,6 +5,7 @@ import { compareRounds, quartiles, type Quartiles } from './turns.js';
 const METRICS = [
   { name: 'pauseMs', label: 'pause, ms', isCompared: true },
   { name: 'rate', label: 'requests per second', isCompared: true },
+  { name: 'coldRate', label: 'the same, at the start of the warm-up', isCompared: false },
   { name: 'p99Ms', label: 'p99, ms', isCompared: false },
   { name: 'listRate', label: 'lists per second', isCompared: true },
   { name: 'listP99Ms', label: 'p99 of the lists, ms', isCompared: false },

@@ -6,7 +6,7 @@ import { check, checkEqual, sumOf } from '#core/invariants/checks.js';
 import type { SimulatedProxy } from '../proxy.js';
 import type { Replica } from '../state-machines.js';
 import type { World } from '../world.js';
-import { forEachMember, mustReach, type Goal } from './goals.js';
+import { forEachMember, mustReach, timeForSnapshots, type Goal } from './goals.js';
 
 /** This is longer than a process needs to notice a dead connection, and shorter than the longest timeout of a call. */
 const REST_WITHIN_MS = 15_000;
@@ -17,7 +17,7 @@ const ORDINARY_DELAY_MS_MAX = 100;
 /** Runs until only connections and living watches are left. */
 export function mustRest(world: World): void {
   const processes = [...world.sessionClients, ...world.proxies, ...world.soundMembers];
-  mustReach(world, 'at rest', REST_WITHIN_MS, [
+  mustReach(world, 'at rest', REST_WITHIN_MS + timeForSnapshots(world), [
     { name: 'the network', check: () => checkNetwork(world) },
     ...forEachMember(world, checkHealthy),
     ...world.proxies.map((proxy) => ({ name: proxy.name, check: () => checkRoutes(proxy, world) })),

@@ -12,7 +12,7 @@ import type { Process } from '../process.js';
 import type { Replica } from '../state-machines.js';
 import type { World } from '../world.js';
 import { DELIVERED_WITHIN_MS, mustDeliver } from './delivery.js';
-import { forEachMember, mustReach } from './goals.js';
+import { forEachMember, mustReach, timeForSnapshots } from './goals.js';
 
 const PROPERTY = 'still working';
 /** This leaves time for an election, and is far below the timeout of the calls. */
@@ -171,7 +171,7 @@ function mustTakeSnapshots(world: World, call: Call, afterIndex: number): void {
   const goals = forEachMember(world, (replica) => {
     check('each node writes another snapshot', hasNewSnapshot(replica));
   });
-  mustReach(world, PROPERTY, DONE_WITHIN_MS, goals);
+  mustReach(world, PROPERTY, DONE_WITHIN_MS + timeForSnapshots(world), goals);
 }
 
 /**

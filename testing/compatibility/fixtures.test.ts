@@ -23,8 +23,8 @@ import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js'
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: '51857a24ffa03a91d82e322adffdabbf8aa63c09119134d26f31dcc17dba762f',
-    stateHash: '2756e55ef94595c0',
+    sha256: '391ff59ee012180e068e55ca31c9b38faf8ab9bc11a84c25b903cbebf35d0b86',
+    stateHash: '593b85ded7156291',
   },
 ];
 
@@ -95,6 +95,13 @@ describe.each(RELEASES)('the files of release $release', ({ release, sha256, sta
 
   test('are unchanged', () => {
     expect(hashFolder(folder)).toBe(sha256);
+  });
+
+  // A real node deletes a key at its deadline. From that day on, fixtures.long.test.ts would fail.
+  test('have no key that expires before the year 2200', () => {
+    const deadlines = state.flatMap((line) => /^\{"key.*"expires":"(.*?)"/.exec(line)?.[1] ?? []);
+    expect(deadlines).not.toEqual([]);
+    expect(deadlines.filter((deadline) => new Date(deadline) < new Date('2200'))).toEqual([]);
   });
 
   test('the snapshot and the log after it give the recorded state', () => {

@@ -27,7 +27,7 @@ import { until } from '#tools/cluster/index.js';
 import { outputOf, spawnRelevo } from '../../end-to-end/command.js';
 import { REPOSITORY } from '../../fault-injection/repository.js';
 import { createCluster, FIXTURES, hashFolder, PASSWORD, replayLog } from '../fixtures.js';
-import { SampleLog } from './sample-log.js';
+import { KEY_TTL_MS, SampleLog } from './sample-log.js';
 
 const target = join(FIXTURES, PROGRAM.release);
 if (existsSync(target)) {
@@ -102,7 +102,7 @@ async function recordArchive(): Promise<void> {
   const archiver = run('archive', 'run', folder, '--archive-interval', '1s');
   try {
     await untilArchived('{"end":');
-    await outputOf(run('set', 'archived/leased', 'held', '--ttl', '86400'));
+    await outputOf(run('set', 'archived/expiring', 'held', '--ttl', `${KEY_TTL_MS / 1_000}`));
     await outputOf(run('del', 'app/1/empty'));
     await outputOf(run('user', 'add', 'latecomer', PASSWORD));
     await untilArchived('latecomer');

@@ -20,7 +20,7 @@ const RANDOM_COMMANDS = 300;
 /** No lease may end while a test runs. */
 const TTL_SECONDS = 86_400;
 /** A deadline is a date, and the fixtures of a release stay for ever. This is 285 years. */
-const KEY_TTL_MS = 9e12;
+export const KEY_TTL_MS = 9e12;
 const ALL_BYTES = String.fromCharCode(...Array(256).keys());
 
 const put = (key: string, value: string, lease: LeaseId = 0): Put => ({

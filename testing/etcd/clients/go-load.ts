@@ -14,7 +14,8 @@ const BACKENDS = [
   {
     name: 'a proxy in front of etcd',
     withServer: withProxyOverEtcd(NEWEST_ETCD),
-    setup: { members: 3 },
+    // The case `logins` gives root this password. With another one, the proxy is cut off a few seconds later.
+    setup: { members: 3, settings: { BACKEND_USER: 'root:root' } },
   },
 ];
 const CROWD_SIZES = ['-calls=5000', '-clients=1000', '-users=1000'];

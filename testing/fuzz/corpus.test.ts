@@ -42,6 +42,12 @@ describe('the disk', () => {
       '"member":{"node":3,"store":"\\t","name":""}',
     ]));
 
+  test('the store of a refused member is a name, which a message may show', () =>
+    expectRefused(apply, [
+      `"member":{"node":3,"store":"${SECRET}","name":""}`,
+      '"member":{"node":3,"store":"a","name":""}',
+    ]));
+
   test('a backup whose revision cannot be raised is refused', () =>
     expectRefused(
       backups,

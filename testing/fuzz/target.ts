@@ -61,7 +61,7 @@ const CONTROL = /[\0-\t\v-\x1f\x7f-\x9f]/;
  * marker into such a name.
  */
 const NAMED =
-  /\b(?:key|user|role|purpose)(?: "(?:[^"\\]|\\.)*"(?:, not)?)+|\b(?:store|cluster) [\p{L}\p{N}._-]+/gu;
+  /\b(?:key|user|role|purpose|store)(?: "(?:[^"\\]|\\.)*"(?:, not)?)+|\b(?:store|cluster) [\p{L}\p{N}._-]+/gu;
 
 /** Checks a message for people: no control characters, no values, and short enough for a log. */
 export function checkMessage(words: string): void {

@@ -1,6 +1,6 @@
 /** The dashboard on a running cluster, and its recordings. */
 import { until } from '../end-to-end/fixture.js';
-import { fullSizeTest, live, open, sharedSite } from './site.js';
+import { fullSizeTest, live, open, ownSite, sharedSite } from './site.js';
 import type { WatchedPage } from './watched-page.js';
 
 const LOST_CONNECTION = /ERR_CONNECTION_REFUSED|ERR_EMPTY_RESPONSE|ERR_CONNECTION_RESET/;
@@ -52,7 +52,7 @@ export function testControls(): void {
   });
 
   fullSizeTest('a node is added, gets a vote, and is removed', async () => {
-    const watched = await live();
+    const watched = await live(await ownSite({}));
     const { page } = watched;
     await watched.leader();
     const names = (): Promise<string[]> => page.locator('.states tbody th b').allInnerTexts();

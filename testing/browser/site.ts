@@ -39,7 +39,14 @@ afterAll(async () => {
 /** The cluster that the tests share. */
 export async function sharedSite(): Promise<Site & Fixture> {
   const control = (sharedControl ??= new ControlSocket());
-  return siteOf(await sharedCluster({ control, prepare: serve }), control);
+  try {
+    return siteOf(await sharedCluster({ control, prepare: serve }), control);
+  } catch (error) {
+    // The next test gets a new cluster, and a socket serves only one.
+    control.close();
+    sharedControl = undefined;
+    throw error;
+  }
 }
 
 const serve = async ({ cluster }: Fixture): Promise<void> => sharedControl?.serve(cluster);

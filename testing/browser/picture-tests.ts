@@ -1,6 +1,7 @@
 /** The picture shows the four duties of the proxy, and can be read. */
 import type { Locator } from 'playwright-core';
 import { Relevo } from '#services/client/index.js';
+import { untilLive } from '../end-to-end/fixture.js';
 import { fullSizeTest, live, ownSite, playground, sharedSite } from './site.js';
 import type { WatchedPage } from './watched-page.js';
 
@@ -101,7 +102,13 @@ export function testPicture(): void {
   for (const nodes of [1, 5]) {
     fullSizeTest(`each of two proxies shows its own counts, with ${nodes} nodes`, async () => {
       const site = await ownSite({ nodes, proxies: 2, timers: 'shipped' });
-      const [, second] = site.cluster.proxies;
+      const { cluster } = site;
+      const [, second] = cluster.proxies;
+      // The fixture has read the members through one of the proxies. A new proxy has counted no reads.
+      await cluster.kill('proxy');
+      await cluster.start('proxy');
+      await untilLive(cluster, 'proxy');
+
       const relevo = await Relevo.connect(site.endpoints.slice(1));
       for (const key of ['config/database/url', 'locks/nightly', 'x']) {
         await relevo.put(key, 'a value');

@@ -16,6 +16,8 @@ const STRAY = { cluster: 'stray', origin: 0, leader: 0 };
 class Proxy {
   readonly bench = new Bench([1, 2, 3]);
   readonly replaced: number[] = [];
+  /** Each list of members that the proxy was told to follow. */
+  readonly followed: string[] = [];
   conflict: string | null = null;
   readonly reports = new Map<number, Report>();
   readonly #connected = new Set<number>();
@@ -67,7 +69,9 @@ class Proxy {
       this.identity.connect(node, { ...createWelcome(node, 0, 0), clusterId });
     this.#connected.add(node);
     const role = state.leader === node ? NodeRole.leader : NodeRole.follower;
-    this.identity.receiveState(node, nodeState(node, { role, ...state }), this.bench.now);
+    const reported = nodeState(node, { role, ...state });
+    const members = this.identity.receiveState(node, reported, this.bench.now);
+    if (members !== null) this.followed.push(members);
   }
 }
 
@@ -77,6 +81,18 @@ describe('a starting proxy', () => {
     expect(proxy.used).toEqual([]);
     proxy.report({ 3: OLD });
     expect([proxy.used, proxy.identity.fullId]).toEqual([[1, 2, 3], 'old/7']);
+  });
+
+  test('follows the newest list of members, even if an empty node answers last', () => {
+    const empty = { ...RECOVERED, origin: 0, leader: 0, lastIndex: 0, appliedIndex: 0 };
+    const proxy = new Proxy({
+      1: { ...RECOVERED, members: '1', appliedIndex: 4 },
+      2: { ...empty, members: '1,2' },
+      3: { ...empty, members: '1,3' },
+    });
+    expect([proxy.used, proxy.followed]).toEqual([[1, 2, 3], ['1']]);
+    proxy.pass(100);
+    expect(proxy.followed).toEqual(['1']);
   });
 
   test('waits for a dead node only for a short time, and holds the requests', () => {
@@ -183,10 +199,10 @@ describe('a running proxy', () => {
 
   test('ignores the list of members of a node that is behind', () => {
     const { identity } = running();
-    const isNew = (members: string, appliedIndex: number) =>
+    const report = (members: string, appliedIndex: number) =>
       identity.receiveState(1, nodeState(1, { ...OLD, members, appliedIndex }), 0);
-    const changes = [isNew('x', 15), isNew('y', 14), isNew('x', 16), isNew('y', 17)];
-    expect(changes).toEqual([true, false, false, true]);
+    const changes = [report('x', 15), report('y', 14), report('x', 16), report('y', 17)];
+    expect(changes).toEqual(['x', null, null, 'y']);
   });
 });
 

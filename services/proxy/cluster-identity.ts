@@ -158,21 +158,27 @@ export class ClusterIdentity {
   }
 
   /**
-   * Passes a state to the router if the node belongs to the served cluster. Returns true if the state has a new list of
-   * members.
+   * Passes a state to the router if the node belongs to the served cluster. Returns the list of members if it has
+   * changed, or else null.
    */
-  receiveState(node: number, state: NodeState, now: number): boolean {
+  receiveState(node: number, state: NodeState, now: number): string | null {
     const connection = this.#connections.get(node);
-    if (connection === undefined) return false;
+    if (connection === undefined) return null;
 
     // In the usual case, the node was in the own cluster and still is. Then there is nothing to choose.
     const origins = [connection.state?.origin, state.origin];
     const staysOwn = connection.isRouted && origins.every((each) => each === this.#own?.origin);
     connection.state = state;
-    if (staysOwn) this.#passState(node, state);
-    else this.#update(now, node);
+    if (staysOwn) {
+      this.#passState(node, state);
+      return this.#recordMembers(state);
+    }
 
-    return connection.isRouted && this.#recordMembers(state);
+    this.#update(now, node);
+    if (!connection.isRouted) return null;
+    // The choice of a cluster routes all its nodes at once, and the last one to answer may be behind, or empty.
+    const newest = this.states.reduce((a, b) => (b.appliedIndex > a.appliedIndex ? b : a), state);
+    return this.#recordMembers(newest);
   }
 
   /**
@@ -322,13 +328,13 @@ export class ClusterIdentity {
     this.#ports.toRouter({ type: 'node-state', node, state });
   }
 
-  /** Returns true if the state has a newer, different list of members. */
-  #recordMembers({ members, appliedIndex }: NodeState): boolean {
-    if (appliedIndex < this.#membersAppliedIndex) return false;
+  /** Returns the state's list of members if it is newer and different, or else null. */
+  #recordMembers({ members, appliedIndex }: NodeState): string | null {
+    if (appliedIndex < this.#membersAppliedIndex) return null;
     const hasChanged = members !== this.#members;
     this.#members = members;
     this.#membersAppliedIndex = appliedIndex;
-    return hasChanged;
+    return hasChanged ? members : null;
   }
 }
 

@@ -440,8 +440,8 @@ export class SimulatedProxy extends Process {
         // Without epochs, the nodes never get the origin for which a proxy waits.
         const { hasEpochs = false } = this.world.plan;
         const state = hasEpochs ? message.state : { ...message.state, origin: 1 };
-        const hasNewMembers = this.identity?.receiveState(node, state, this.clock);
-        if (hasNewMembers === true) this.followMembers(state.members);
+        const newMembers = this.identity?.receiveState(node, state, this.clock) ?? null;
+        if (newMembers !== null) this.followMembers(newMembers);
       }
     }
   }

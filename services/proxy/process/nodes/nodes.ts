@@ -238,8 +238,8 @@ export class Nodes implements Backend, BackendStatus {
   #onState(node: number, state: NodeState): void {
     if (state.clockMs !== undefined)
       this.#clockOffsets.get(node)?.add(state.clockMs - Date.now(), performance.now());
-    const hasNewMembers = this.#clusterIdentity.receiveState(node, state, performance.now());
-    if (hasNewMembers) this.#followMembers(state.members);
+    const newMembers = this.#clusterIdentity.receiveState(node, state, performance.now());
+    if (newMembers !== null) this.#followMembers(newMembers);
   }
 
   /** `members` is the list of the cluster, in the format of NODES. */

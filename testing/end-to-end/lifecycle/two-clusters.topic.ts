@@ -67,6 +67,8 @@ test('the doctor names the nodes that a recovery has left out, and commands that
     if (node.name !== 'ada') rmSync(node.dataDirectory, { recursive: true });
     changeSettings(node, { CLUSTER_STATE: 'existing' });
     await cluster.start(node.name);
+    // The empty nodes must find ada at their start. Otherwise they start again later, while the doctor looks at them.
+    await untilLive(cluster, node.name);
   }
 
   const environment = { NODES: cluster.environment.RELEVO_NODES };
@@ -74,7 +76,6 @@ test('the doctor names the nodes that a recovery has left out, and commands that
     const viaNodes = await command(['doctor', '--as', 'proxy'], { directory, environment });
     return viaNodes.status === 1 && viaNodes.out.match(/is not a member/g)?.length === 2;
   });
-  // An empty node starts again when it has found its cluster, and the proxy must then connect again.
   await until('the proxy sees both nodes', async () => {
     const { nonMembers, health } = await cluster.status();
     return health.serves && nonMembers?.split(',').length === 2;

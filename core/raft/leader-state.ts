@@ -115,6 +115,8 @@ export interface Progress {
   roundTripMs: number;
   /** True if the follower's process is known to have ended, and no message has arrived since then. */
   gone: boolean;
+  /** True if the follower has answered a heartbeat of this leader, and its last answer was not `unready`. */
+  ready: boolean;
   /** The highest commit index that was sent in an append-request. */
   commitSent: LogIndex;
   /** True if the follower's last successful append-reply asked for each new commit index at once. */
@@ -137,6 +139,7 @@ export function newProgress(node: NodeId, lastIndex: LogIndex, now: number): Pro
     excusedMs: 0,
     roundTripMs: 0,
     gone: false,
+    ready: false,
     commitSent: logIndex(0),
     awaitsCommit: false,
     sending: null,

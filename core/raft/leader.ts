@@ -151,6 +151,7 @@ export function onFollowerLost(raft: RunningState, leadership: Leadership, node:
   const peer = findProgress(leadership, node);
   if (peer === null) return;
   peer.gone = true;
+  peer.ready = false;
   if (leadership.transfer?.to === node) {
     explain(raft, phrase('transfer-failed', { detail: `${formatNodes([node])} is gone` }));
     endTransfer(raft, leadership, false);
@@ -180,6 +181,7 @@ export function onFollowerMessage(
     case 'heartbeat-reply':
       if (!checkMatchIndex(raft, peer, message.matchIndex)) return;
       if (message.sentAtUs !== undefined) measureRoundTrip(raft, peer, message.sentAtUs);
+      peer.ready = message.unready !== true;
       confirmRound(raft, from, message.round);
       onHeartbeatMatch(raft, peer, message.matchIndex);
       break;

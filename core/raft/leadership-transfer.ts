@@ -5,6 +5,10 @@
  * The leader refuses new proposals, and waits until the transferee, the chosen voter, has the whole log. Then the
  * leader sends `timeout-now`, and the transferee starts an election at once. No log is more up-to-date than the
  * transferee's, so the transferee usually wins.
+ *
+ * The log alone does not make a good successor: a node that has just started must apply its log before it can serve.
+ * So followers say in their heartbeat replies whether they are ready. That changes only which node tries to lead, so
+ * safety does not depend on it.
  */
 import { explain, type RunningState } from './running-state.js';
 import { timeoutFactor } from './election-timers.js';
@@ -15,7 +19,7 @@ import type { NodeId } from './types.js';
 import { formatNodes, phrase } from '../events/phrase.js';
 
 /**
- * Starts a transfer. If `to` is null, the most advanced voter is the transferee. With `stepDown`, the leader steps down
+ * Starts a transfer. If `to` is null, `bestTransferee` chooses. With `stepDown`, the leader steps down
  * even if the transfer times out.
  */
 export function beginTransfer(raft: RunningState, to: NodeId | null, stepDown: boolean): void {
@@ -46,16 +50,29 @@ export function beginTransfer(raft: RunningState, to: NodeId | null, stepDown: b
   sendTimeoutNowIfCaughtUp(raft, transferee);
 }
 
-/** The reachable voter with the longest matching log, or null. */
+/**
+ * The ready voter with the longest matching log. If no voter is ready, any reachable voter is better than a leader that
+ * stops or has a slow disk. Returns null if there is no such voter either.
+ */
 export function bestTransferee(raft: RunningState): Progress | null {
+  const ready = readyVoters(raft);
   let best: Progress | null = null;
-  for (const peer of raft.leadership?.peers ?? []) {
-    const isSilent =
-      raft.now - peer.lastContactAt >= raft.config.electionTimeoutMsMin * timeoutFactor(raft);
-    if (isSilent || peer.gone || !isVoter(raft.log.membership, peer.node)) continue;
+  for (const peer of ready.length > 0 ? ready : reachableVoters(raft))
     if (best === null || peer.matchIndex > best.matchIndex) best = peer;
-  }
   return best;
+}
+
+/** The other voters that answer this leader, and could serve at once in its place. */
+export function readyVoters(raft: RunningState): Progress[] {
+  return reachableVoters(raft).filter(({ ready }) => ready);
+}
+
+function reachableVoters(raft: RunningState): Progress[] {
+  const silenceMs = raft.config.electionTimeoutMsMin * timeoutFactor(raft);
+  return (raft.leadership?.peers ?? []).filter(
+    ({ node, gone, lastContactAt }) =>
+      !gone && raft.now - lastContactAt < silenceMs && isVoter(raft.log.membership, node),
+  );
 }
 
 /** Does nothing unless `peer` is the transferee and has the whole log. */

@@ -204,6 +204,23 @@ describe('rule 40: leadership is handed over, without losing writes', () => {
     expect(node.raft.lastIndex).toBe(2);
   });
 
+  test('a ready voter is preferred to one with a longer log, until its process is gone', () => {
+    const node = leader();
+    node.propose('"a":1');
+    const reply = { type: 'heartbeat-reply', term: node.raft.term, round: 0 } as const;
+    node.from(2, { ...reply, matchIndex: node.raft.lastIndex, unready: true });
+    expect(node.raft.readyVoters()).toEqual([]);
+    node.replyHeartbeat(3, 0);
+    transfer(node, null);
+    expect(node.raft.transferTarget).toBe(3);
+
+    // The first message of the new process need not be a heartbeat reply.
+    node.step({ type: 'connection-lost', peer: nodeId(3) });
+    node.acknowledge(3, 1);
+    transfer(node, null);
+    expect(node.raft.transferTarget).toBe(2);
+  });
+
   test('the transferee is asked once it has everything, and elected without a pre-vote', () => {
     const node = leader();
     node.propose('"a":1');

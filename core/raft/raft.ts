@@ -23,10 +23,12 @@ import { loadState, dumpState, type RunningState } from './running-state.js';
 import { backoffFactor, timeoutFactor } from './election-timers.js';
 import { leaderDeadline } from './leader.js';
 import type { Progress } from './leader-state.js';
+import { readyVoters } from './leadership-transfer.js';
 import { entryBytes } from './log.js';
 import { applyChange } from './membership.js';
 import { changeBlockedReason } from './proposal.js';
 import { hasCommittedInTerm, readIndexRetryDue } from './read-index.js';
+import { isInstalling } from './snapshot-transfer.js';
 import { initialState, type RaftState } from './state.js';
 import { step } from './step.js';
 import { describeDetection, electionDue } from './suspicion.js';
@@ -195,6 +197,11 @@ export class Raft {
     return this.state.snapshot;
   }
 
+  /** True from the last chunk of the leader's snapshot until that snapshot is installed or rejected. */
+  get isInstallingSnapshot(): boolean {
+    return isInstalling(this.state);
+  }
+
   /** True while this node has no data, and therefore neither votes nor campaigns. */
   get isMuted(): boolean {
     return this.state.muted;
@@ -213,6 +220,11 @@ export class Raft {
   /** The node that leadership is being transferred to, or null. */
   get transferTarget(): NodeId | null {
     return this.state.leadership?.transfer?.to ?? null;
+  }
+
+  /** Returns the other voters that answer, and could serve at once as the leader. Only a leader knows any. */
+  readyVoters(): NodeId[] {
+    return readyVoters(this.state).map(({ node }) => node);
   }
 
   /** Returns the term of an entry, or null if the entry is not in memory. */

@@ -206,6 +206,11 @@ export type Message =
       readonly matchIndex: LogIndex;
       /** From the `timing` of the heartbeat. */
       readonly sentAtUs?: number;
+      /**
+       * True if the follower could not serve at once as the leader, for example because it still replays its log. The
+       * driver sets this flag.
+       */
+      readonly unready?: true;
     }
   | { readonly type: 'read-index-request'; readonly term: Term; readonly id: number }
   | {
@@ -247,7 +252,7 @@ export type RaftEvent =
   | { readonly type: 'read'; readonly id: number }
   /** Leader only: a proxy has asked for `Raft.readIndex`. Heartbeats become more frequent, as with any read. */
   | { readonly type: 'parallel-read' }
-  /** Leader only: transfer leadership to `to`, or to the most advanced voter if `to` is null. */
+  /** Leader only: transfer leadership to `to`, or to the voter that `bestTransferee` chooses if `to` is null. */
   | { readonly type: 'transfer'; readonly to: NodeId | null }
   /** Leader only: change the membership by one server. The entry also gets `text`. */
   | {

@@ -1,4 +1,4 @@
-import { nodeId, logIndex } from '#core/raft/index.js';
+import { nodeId } from '#core/raft/index.js';
 import type { Identity } from '#core/storage/index.js';
 import { FirstLeadership } from './first-leadership.js';
 
@@ -8,7 +8,6 @@ const TIMES = Array.from({ length: 50 }, (_, at) => 100 * at);
 const IDENTITY = { nodeId: nodeId(1), askedToLead: false } as Identity;
 const RAFT = {
   ...FOLLOWS,
-  commitIndex: logIndex(5),
   isMuted: false,
   membership: { voters: [1, 2, 3].map(nodeId), learners: [] },
 };
@@ -22,19 +21,19 @@ function afterFirstRequest(): FirstLeadership {
 test('without a leader, the node asks to lead once, when it reaches a majority', () => {
   const leadership = new FirstLeadership(IDENTITY);
   const poll = (...peers: number[]) =>
-    leadership.poll({ ...RAFT, leader: null }, 0, new Set(peers.map(nodeId)));
+    leadership.poll({ ...RAFT, leader: null }, false, new Set(peers.map(nodeId)));
   expect([poll(), poll(2), poll(2)]).toEqual([null, { ...IDENTITY, askedToLead: true }, null]);
 });
 
 test('the node keeps its request until its cluster is founded', () => {
   const waiting = { ...RAFT, leader: null, isMuted: true };
-  expect(new FirstLeadership(IDENTITY).poll(waiting, 0, new Set([nodeId(2)]))).toBeNull();
+  expect(new FirstLeadership(IDENTITY).poll(waiting, false, new Set([nodeId(2)]))).toBeNull();
 });
 
-test('with a leader, the node asks when it has caught up, and does not retry before that', () => {
+test('with a leader, the node asks when it is ready, and does not retry before that', () => {
   const leadership = new FirstLeadership(IDENTITY);
-  expect(leadership.poll(RAFT, 4, new Set())).toBeNull();
-  expect(leadership.poll(RAFT, 5, new Set())).not.toBeNull();
+  expect(leadership.poll(RAFT, false, new Set())).toBeNull();
+  expect(leadership.poll(RAFT, true, new Set())).not.toBeNull();
   expect(leadership.takeRetry(RAFT, 9_000)).toBe(false);
 });
 

@@ -13,7 +13,7 @@ const RETRY_MS = 500;
 
 export class FirstLeadership {
   readonly #identity: Identity;
-  #isReady = false;
+  #isDue = false;
   #retriesLeft = 0;
   #retryAt = Infinity;
 
@@ -23,25 +23,24 @@ export class FirstLeadership {
 
   /**
    * Returns the identity to save, once, as soon as a request can succeed. Otherwise it returns null. Without a leader,
-   * the node must have a vote, and reach a majority. With a leader, the node must have applied all committed entries.
+   * the node must have a vote, and reach a majority. With a leader, the node must be ready to lead.
    */
   poll(
-    raft: Pick<Raft, 'role' | 'leader' | 'commitIndex' | 'membership' | 'isMuted'>,
-    appliedIndex: number,
+    raft: Pick<Raft, 'role' | 'leader' | 'membership' | 'isMuted'>,
+    isReady: boolean,
     reachablePeers: Pick<ReadonlySet<NodeId>, 'has'>,
   ): Identity | null {
-    if (this.#isReady) return null;
-    const { role, leader, commitIndex, membership, isMuted } = raft;
+    if (this.#isDue) return null;
+    const { role, leader, membership, isMuted } = raft;
     if (leader === null) {
       const { voters } = membership;
       const peers = voters.filter((id) => id !== this.#identity.nodeId && reachablePeers.has(id));
       const reachableWithSelf = peers.length + 1;
-      this.#isReady = !isMuted && isQuorum(reachableWithSelf, voters.length);
+      this.#isDue = !isMuted && isQuorum(reachableWithSelf, voters.length);
     } else {
-      const hasCaughtUp = commitIndex > 0 && appliedIndex >= commitIndex;
-      this.#isReady = role === 'leader' || hasCaughtUp;
+      this.#isDue = role === 'leader' || isReady;
     }
-    return this.#isReady ? { ...this.#identity, askedToLead: true } : null;
+    return this.#isDue ? { ...this.#identity, askedToLead: true } : null;
   }
 
   /** Call it when the identity is on disk, and the node sends its first request. */

@@ -1,5 +1,6 @@
 import { SnapshotRestorer, Store } from '#core/kv/index.js';
 import { logIndex, type SnapshotMeta } from '#core/raft/index.js';
+import { Solo } from '#core/raft/testing/solo.js';
 import { ReplicaCounters } from '#services/node/replica-counters.js';
 import { SnapshotInstall } from './snapshot-install.js';
 
@@ -13,10 +14,17 @@ function newInstall(store = new Store()) {
       ports: { report: () => undefined },
       counters: new ReplicaCounters(),
       stepRaft: ({ type }) => steps.push(type),
+      raft: new Solo().raft,
+      storage: { isLoadingSnapshot: false },
       members: { onTruncated: () => undefined },
       reads: { abandonAll: () => undefined },
       health: { completeness: { onKeysDropped: () => undefined } },
-      applier: { store, dropKeys: () => undefined, install: () => steps.push('state-replaced') },
+      applier: {
+        store,
+        setPaused: () => undefined,
+        dropKeys: () => undefined,
+        install: () => steps.push('state-replaced'),
+      },
     },
     new SnapshotRestorer(),
   );

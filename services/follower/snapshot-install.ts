@@ -11,22 +11,28 @@ import {
   LeaderLacksEntries,
   logIndex,
   type LogIndex,
+  type Raft,
   type RaftEvent,
   type SnapshotMeta,
 } from '#core/raft/index.js';
+import type { Storage } from '#core/storage/index.js';
 import type { Failure } from '#services/node/health/problems.js';
 import type { Ports } from '#services/node/ports.js';
 import { memoryOf, type ReplicaConfig } from '#services/node/replica-config.js';
 import type { ReplicaCounters } from '#services/node/replica-counters.js';
 import { phrase } from '#core/events/phrase.js';
+import { ReplayShortcut } from './replay-shortcut.js';
 
 interface InstallDependencies {
   readonly config: Pick<ReplicaConfig, 'name' | 'memory'>;
   readonly ports: Pick<Ports, 'report'>;
   readonly counters: ReplicaCounters;
+  readonly raft: Raft;
+  readonly storage: Pick<Storage, 'isLoadingSnapshot'>;
   readonly stepRaft: (event: RaftEvent) => void;
   readonly applier: {
     readonly store: Store;
+    setPaused(isPaused: boolean): void;
     dropKeys(): void;
     install(snapshot: SnapshotMeta, state: SnapshotRestorer): void;
   };
@@ -38,30 +44,49 @@ interface InstallDependencies {
 export class SnapshotInstall {
   readonly #dependencies: InstallDependencies;
   readonly #incoming: SnapshotRestorer;
+  readonly #replayShortcut: ReplayShortcut;
 
   /** `incoming` is the new state. The storage must pass the received lines to it. */
   constructor(dependencies: InstallDependencies, incoming: SnapshotRestorer) {
     this.#dependencies = dependencies;
     this.#incoming = incoming;
+    this.#replayShortcut = new ReplayShortcut(dependencies.raft, dependencies.applier);
+  }
+
+  /** Returns whether the node may take a chunk of this snapshot now. If not, the leader sends the chunk again later. */
+  admitChunk(snapshot: SnapshotMeta, now: number): boolean {
+    return this.#replayShortcut.admitChunk(snapshot, now);
   }
 
   /**
-   * Throws `LeaderLacksEntries` if the snapshot that is being loaded lacks writes of this node. Raft cannot see that,
-   * because a snapshot has only its last term. Call it after each event: the storage may replace the files in the next
-   * event.
+   * Prepares the node for a snapshot that arrives or is being loaded. Call it in each event before entries are applied:
+   * the storage may replace the files in the next event. Throws `LeaderLacksEntries`.
    */
-  checkHistory(): void {
+  advance(now: number): void {
+    const { applier, storage } = this.#dependencies;
+    this.#checkHistory();
+    if (storage.isLoadingSnapshot) this.#makeRoom();
+    applier.setPaused(this.#replayShortcut.pausesReplay(now));
+  }
+
+  /**
+   * Throws if the snapshot that is being loaded lacks writes of this node. Raft cannot see that, because a snapshot has
+   * only its last term.
+   */
+  #checkHistory(): void {
     const { head } = this.#incoming;
     const { store } = this.#dependencies.applier;
-    if (head === null || !lacksRevisionOf(head, store)) return;
+    if (head === null) return;
+    this.#replayShortcut.checkEpochs(head.epochs);
+    if (!lacksRevisionOf(head, store)) return;
     throw new LeaderLacksEntries(`its snapshot lacks revision ${store.revision} of this node`);
   }
 
   /**
-   * Drops the old keys unless they fit beside the new ones. Call it while the storage loads the snapshot. During that
-   * time, Raft accepts no entries and does not campaign.
+   * Drops the old keys unless they fit beside the new ones. While the storage loads the snapshot,
+   * Raft accepts no entries and does not campaign.
    */
-  makeRoom(): void {
+  #makeRoom(): void {
     const { config, applier, reads, health } = this.#dependencies;
     const { store } = applier;
     const fits = store.memory + store.history.overheadBytes <= memoryOf(config).snapshots;

@@ -6,7 +6,7 @@ test.each([
   ['one voter', nodeId(2), [0, 2_000, 4_000]],
   ['any voter', null, [0, 1_100, 2_200, 4_200]],
 ])('writes get a pause between the failing attempts of a transfer to %s', (_, to, expected) => {
-  const raft = { term: 1, transferTarget: null as NodeId | null };
+  const raft = { term: 1, transferTarget: null as NodeId | null, readyVoters: () => [2] };
   const transfers = new Transfers({
     config: { name: 'ada' } as ReplicaConfig,
     raft: raft as unknown as Raft,

@@ -2,6 +2,8 @@
  * Transfers the leadership for an operator (Raft dissertation, section 3.10). A request names the term that it ends, so
  * the request moves the leadership at most once. When this node steps down, the request is retried like any other, and
  * the next leader answers it.
+ *
+ * A leader that still replays its log uses the same attempts and pauses (`handover.ts`).
  */
 import { refused, type ClusterContext, type Refused } from '#core/kv/index.js';
 import { nodeId, type NodeId, type Raft, type RaftEvent, type Term } from '#core/raft/index.js';
@@ -19,14 +21,27 @@ const PAUSE_MS = 200;
 const IDLE_TIMEOUT_MS = 5_000;
 /** Requests get the failure of a transfer for this time. A later request starts a new transfer. */
 const FAILURE_RETENTION_MS = 1_000;
+/**
+ * A named target gets this many heartbeats to say that it is ready, because the operator may have seen that before the
+ * leader. Writes continue meanwhile.
+ */
+const READY_WITHIN_HEARTBEATS = 5;
 
 /** The node that should lead next. With null, Raft chooses a voter. */
 type Target = NodeId | null;
-type Phase = 'ready' | 'running' | 'paused' | 'failed';
+type Phase = 'due' | 'running' | 'paused' | 'failed' | 'target-unready';
+
+const FAILURES = {
+  failed:
+    'did not take over in time; check that it is reachable and up to date, and try again in a few seconds',
+  'target-unready':
+    'is not ready to lead, because it is down, catching up, or has had a problem; try again a few seconds after `relevo cluster` shows it as healthy',
+};
 
 /** All requests for one target share a transfer, because a proxy resends a request that takes long. */
 interface Transfer {
   readonly term: Term;
+  readonly createdAt: number;
   attempts: number;
   expiresAt: number;
 }
@@ -77,15 +92,13 @@ export class Transfers {
     const transfer = this.#findOrCreate(to, now);
     const phase = this.#phaseOf(transfer, to, now);
     if (phase === 'paused') return null;
-    if (phase === 'failed') {
+    if (phase === 'failed' || phase === 'target-unready') {
       transfer.expiresAt = Math.min(transfer.expiresAt, now + FAILURE_RETENTION_MS);
       const target = to === null ? 'another voter' : `node ${to}`;
-      const message =
-        `${this.#dependencies.config.name} is still the leader: ${target} did not take over in time; ` +
-        'check that it is reachable and up to date, and try again in a few seconds';
+      const message = `${this.#dependencies.config.name} is still the leader: ${target} ${FAILURES[phase]}`;
       return refused('not-handed-over', message);
     }
-    if (phase === 'ready') {
+    if (phase === 'due') {
       transfer.attempts += 1;
       onAttempt?.();
       this.#dependencies.stepRaft({ type: 'transfer', to });
@@ -99,16 +112,21 @@ export class Transfers {
     const { term } = this.#dependencies.raft;
     const existing = this.#transfers.get(to);
     if (existing?.term === term && now < existing.expiresAt) return existing;
-    const transfer = { term, attempts: 0, expiresAt: now };
+    const transfer = { term, createdAt: now, attempts: 0, expiresAt: now + IDLE_TIMEOUT_MS };
     this.#transfers.set(to, transfer);
     return transfer;
   }
 
   /** Raft runs one attempt at a time, so `running` may also mean an attempt for another target. */
-  #phaseOf({ attempts }: Transfer, to: Target, now: number): Phase {
-    if (this.#dependencies.raft.transferTarget !== null) return 'running';
+  #phaseOf({ attempts, createdAt }: Transfer, to: Target, now: number): Phase {
+    const { config, raft } = this.#dependencies;
+    if (raft.transferTarget !== null) return 'running';
     const attemptsMax = to === null ? ANY_VOTER_ATTEMPTS_MAX : 1;
     if (attempts === attemptsMax) return 'failed';
-    return attempts > 0 && now < this.#retryAt ? 'paused' : 'ready';
+    if (to !== null && !raft.readyVoters().includes(to)) {
+      const waitMs = Math.min(READY_WITHIN_HEARTBEATS * config.heartbeatMs, IDLE_TIMEOUT_MS / 2);
+      return now < createdAt + waitMs ? 'paused' : 'target-unready';
+    }
+    return attempts > 0 && now < this.#retryAt ? 'paused' : 'due';
   }
 }

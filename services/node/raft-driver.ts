@@ -30,7 +30,10 @@ export interface DriverDependencies {
   readonly applier: Pick<Applier, 'store'>;
   readonly requests: Pick<RequestHandler, 'reads' | 'writes' | 'forwarding'>;
   readonly members: Pick<Members, 'onAppended' | 'onTruncated'>;
-  readonly health: Pick<NodeHealth, 'contact' | 'completeness' | 'checkSoon' | 'onTransferEnded'>;
+  readonly health: Pick<
+    NodeHealth,
+    'contact' | 'completeness' | 'isReady' | 'checkSoon' | 'onTransferEnded'
+  >;
   readonly leadership: Leadership;
   readonly entryEvents: EntryEvents;
   readonly catchUpEvents: CatchUpEvents;
@@ -102,7 +105,7 @@ export class RaftDriver {
 
   #send({ to, message }: EffectOf<'send'>): void {
     const { ports, work, entryEvents } = this.#dependencies;
-    const flagged = this.#withAwaitsCommitFlag(message);
+    const flagged = this.#withFlags(message);
     const isSent = ports.network.send(to, { type: 'raft', message: flagged });
     if (message.type !== 'append-request') return;
     work.countReplicated(message.entries);
@@ -172,9 +175,13 @@ export class RaftDriver {
     }
   }
 
-  /** A follower with watches asks the leader to send each new commit index at once, to keep watch latency low. */
-  #withAwaitsCommitFlag(message: Message): Message {
-    const hasWatches = this.#dependencies.requests.reads.watches.size > 0;
+  /** Adds to a follower's reply what the leader must know, and Raft does not. */
+  #withFlags(message: Message): Message {
+    const { health, requests } = this.#dependencies;
+    if (message.type === 'heartbeat-reply' && !health.isReady) return { ...message, unready: true };
+
+    // A follower with watches asks the leader to send each new commit index at once, to keep watch latency low.
+    const hasWatches = requests.reads.watches.size > 0;
     return hasWatches && message.type === 'append-reply' && message.success
       ? { ...message, awaitsCommit: true }
       : message;

@@ -14,6 +14,7 @@ import {
   InvariantBroken,
   logIndex,
   type LogPosition,
+  type Message,
   type NodeId,
   type Raft,
   type RaftEvent,
@@ -40,6 +41,7 @@ import type { Acknowledgements } from '#services/follower/acknowledgements.js';
 import { FirstLeadership } from '#services/follower/first-leadership.js';
 import { PROBE_ID } from '#services/follower/leader-contact.js';
 import type { SnapshotInstall } from '#services/follower/snapshot-install.js';
+import type { Handover } from '#services/leader/handover.js';
 import type { Leadership } from '#services/leader/leadership.js';
 import type { MemberChanges } from '#services/leader/member-changes.js';
 import type { MemberRecords } from '#services/leader/member-records.js';
@@ -122,12 +124,12 @@ export class Replica {
   readonly #applier: Applier;
   readonly #snapshots: Snapshots;
   readonly #members: Members;
-  readonly #commitAtStart: number;
 
   // The leader's role.
   readonly #leadership: Leadership;
   readonly #memberRecords: MemberRecords;
   readonly #memberChanges: MemberChanges;
+  readonly #handover: Handover;
 
   // The follower's role.
   readonly #snapshotInstall: SnapshotInstall;
@@ -177,11 +179,11 @@ export class Replica {
     this.#applier = modules.applier;
     this.#snapshots = modules.snapshots;
     this.#members = modules.members;
-    this.#commitAtStart = modules.raft.commitIndex;
 
     this.#leadership = modules.leadership;
     this.#memberRecords = modules.records;
     this.#memberChanges = modules.memberChanges;
+    this.#handover = modules.handover;
 
     this.#snapshotInstall = modules.snapshotInstall;
     this.#acknowledgements = modules.acknowledgements;
@@ -299,7 +301,7 @@ export class Replica {
   }
 
   /** Says whether `store` is complete enough to answer stale reads and to check permissions. */
-  get completeness(): Pick<Completeness, 'reason' | 'knowsRights'> {
+  get completeness(): Pick<Completeness, 'reason' | 'knowsRights' | 'isReplaying'> {
     return this.#health.completeness;
   }
 
@@ -509,16 +511,7 @@ export class Replica {
   #onPeerMessage(from: NodeId, message: PeerMessage): void {
     switch (message.type) {
       case 'raft':
-        // Drop snapshot chunks while this node replays its log, because a snapshot is compared with the applied state.
-        // The leader sends the chunk again.
-        if (
-          message.message.type === 'snapshot-chunk' &&
-          this.store.appliedIndex < this.#commitAtStart
-        )
-          return;
-        if (this.#health.contact.onMessage(from, this.#now)) this.#health.checkSoon(this.#now);
-        this.#catchUpEvents.beforeMessage(from, message.message);
-        this.#step({ type: 'message', from, message: message.message });
+        this.#onRaftMessage(from, message.message);
         return;
       case 'forward-request':
         // The forwarding follower counts as a proxy: it has already admitted the request, and it limits the sessions of
@@ -538,13 +531,21 @@ export class Replica {
     }
   }
 
+  #onRaftMessage(from: NodeId, message: Message): void {
+    const isChunk = message.type === 'snapshot-chunk';
+    if (isChunk && !this.#snapshotInstall.admitChunk(message.snapshot, this.#now)) return;
+    if (this.#health.contact.onMessage(from, this.#now)) this.#health.checkSoon(this.#now);
+    this.#catchUpEvents.beforeMessage(from, message);
+    this.#step({ type: 'message', from, message });
+  }
+
   #tick(): void {
     if (this.#now >= this.raft.deadline()) this.#step({ type: 'tick' });
     this.#requests.tick(this.#requestContext(), this.#now);
     if (this.#now >= this.#leadership.deadline) this.#tickAsLeader();
 
     const { greeted } = this.#members;
-    const identity = this.#firstLeadership?.poll(this.raft, this.store.appliedIndex, greeted);
+    const identity = this.#firstLeadership?.poll(this.raft, this.#health.isReady, greeted);
     // The node asks for the leadership only when identity.json is on disk (the event `identity-saved`).
     if (identity) this.storage.saveIdentity(identity);
   }
@@ -556,17 +557,7 @@ export class Replica {
     if (node !== undefined)
       this.#step({ type: 'change-membership', change: { type: 'promote', node } });
 
-    if (this.#health.disk.isStalled) this.#handOverToFasterDisk();
-  }
-
-  /**
-   * Transfers the leadership only if another voter has a faster disk. The disks can only be compared while they write,
-   * so an idle leader proposes a no-op.
-   */
-  #handOverToFasterDisk(): void {
-    if (this.#health.disk.isSlowest) this.#step({ type: 'disk-stalled' });
-    else if (this.raft.durableIndex === this.raft.lastIndex)
-      this.#requests.writes.proposals.addOwn({ kind: 'no-op' });
+    this.#handover.checkDisk();
   }
 
   #askToLead(): void {
@@ -647,15 +638,14 @@ export class Replica {
     // Proposing comes before applying, because a failed node must not propose.
     if (writes.proposals.queued.length > 0) this.#propose();
 
-    // This check runs in every event, because the storage may replace the files in the next one.
-    this.#snapshotInstall.checkHistory();
-    if (this.storage.isLoadingSnapshot) this.#snapshotInstall.makeRoom();
+    this.#snapshotInstall.advance(now);
 
     // Applying is the only step here that can fail the node. The node must then acknowledge nothing.
     const hasEntries = this.#applier.hasEntries;
     if (hasEntries) this.#applyCommitted();
     const durable = this.#health.failure === null ? this.#acknowledgements.takeDelayed() : null;
     if (durable !== null) this.#onLogDurable(durable);
+    this.#handover.checkReplay(now);
 
     // These steps and the reads wait for applied entries.
     if (writes.memberChanges.size > 0) this.#memberChanges.advance(this.caughtUp, now);
@@ -753,14 +743,15 @@ export class Replica {
     this.#requests.endEvent(this.#now);
   }
 
-  /** Publishes `state()` after each periodic check, and as soon as the node's data has become complete. */
+  /** Publishes `state()` after each periodic check, and as soon as the node has caught up. */
   #updateHealth(): void {
     const isDue = this.#now >= this.#health.checkAt;
     if (isDue) this.#checkHealth();
 
-    const hasBecomeComplete =
-      this.completeness.reason !== null && this.#health.checkCompleteness(this.caughtUp, this.#now);
-    if (isDue || hasBecomeComplete) this.#publish();
+    const hasAdvanced =
+      this.#health.isCatchingUp &&
+      this.#health.checkCatchUp(this.store.appliedIndex, this.caughtUp, this.#now);
+    if (isDue || hasAdvanced) this.#publish();
   }
 
   /** Runs the periodic checks. No acknowledgement and no reply depends on these checks. */

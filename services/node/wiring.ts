@@ -5,6 +5,7 @@ import type { Identity } from '#core/storage/index.js';
 import { Acknowledgements } from '#services/follower/acknowledgements.js';
 import { SnapshotInstall } from '#services/follower/snapshot-install.js';
 import { CatchUp } from '#services/leader/catch-up.js';
+import { Handover } from '#services/leader/handover.js';
 import { Leadership } from '#services/leader/leadership.js';
 import { MemberChanges } from '#services/leader/member-changes.js';
 import { MemberRecords } from '#services/leader/member-records.js';
@@ -104,6 +105,7 @@ export function createModules(dependencies: WiringDependencies) {
     writes,
   });
   const transfers = new Transfers({ config, raft, stepRaft });
+  const handover = new Handover({ ports, raft, stepRaft, health, applier, writes, transfers });
   const cluster: ClusterContext = createClusterContext(replica, members, transfers, now);
   const memberChanges = new MemberChanges({
     config,
@@ -133,7 +135,7 @@ export function createModules(dependencies: WiringDependencies) {
     catchUpEvents,
   });
   const snapshotInstall = new SnapshotInstall(
-    { config, ports, counters, stepRaft, applier, members, reads, health },
+    { config, ports, counters, raft, storage, stepRaft, applier, members, reads, health },
     incoming,
   );
   const acknowledgements = new Acknowledgements({ config, raft, storage, applier });
@@ -171,6 +173,7 @@ export function createModules(dependencies: WiringDependencies) {
     snapshots,
     records,
     snapshotInstall,
+    handover,
     acknowledgements,
     shutdown,
     checkDivergence,

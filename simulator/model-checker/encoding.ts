@@ -165,6 +165,7 @@ function encodeAsks(to: Hasher, asks: Leadership['reads']['waiting'], order: Per
 
 const PROGRESS = ['probe', 'replicate'];
 
+/** `ready` is left out. It only chooses the target of a transfer, and small worlds have no transfers. */
 function encodePeer(to: Hasher, peer: Peer, order: Permutation): void {
   to.put(renamed(order, peer.node)).put(PROGRESS.indexOf(peer.state));
   to.put(peer.matchIndex).put(peer.nextIndex).put(peer.commitSent);

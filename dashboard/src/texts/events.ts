@@ -184,6 +184,10 @@ export const EVENT_TEXTS = checkTranslations({
   'snapshot-received': ['ha instalado la instantánea {index}', 'a installé l’instantané {index}'],
 
   // Raft: the end of a leadership.
+  'not-ready-to-lead': [
+    'aún aplica su registro, y otro votante está listo para ser líder',
+    'applique encore son journal, et un autre votant est prêt à être leader',
+  ],
   'transfer-started': ['cede el liderazgo a #{node}', 'passe la main à #{node}'],
   'transfer-failed': ['no cede el liderazgo', 'ne passe pas la main'],
   'steps-down': ['dimite: {Reason}', 'démissionne : {Reason}'],

@@ -54,6 +54,7 @@ export class Applier {
   readonly #dependencies: ApplyDependencies;
   readonly #cacheBytes: number;
   #store: Store;
+  #isPaused = false;
   /** The membership at the applied index. Each snapshot contains this membership. */
   #membership: Membership;
   #sinceMarker: ReturnType<typeof createGrowthCounters>;
@@ -94,9 +95,14 @@ export class Applier {
    * begun.
    */
   get entriesAllowed(): number {
-    if (this.#store.areKeysDropped) return 0;
+    if (this.#isPaused || this.#store.areKeysDropped) return 0;
     if (!this.memory.blocksApplying(this.#store)) return ENTRIES_PER_EVENT_MAX;
     return this.#store.isApplying ? 1 : 0;
+  }
+
+  /** While it is paused, the applier applies nothing. The leader's snapshot is then about to replace the state. */
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused;
   }
 
   /** Returns the facts for the leader's `SnapshotSchedule`. `snapshotBytes` is the size of the newest snapshot. */

@@ -52,9 +52,9 @@ export class Completeness {
   /** What the node is doing to complete its state, as a sentence, or null if the state is complete. */
   get reason(): string | null {
     if (this.#isComplete) return null;
-    if (this.isReplaying) return `it is replaying its log up to entry ${this.#recoveredIndex}.`;
     if (this.#awaitsSnapshot)
       return `it is receiving a snapshot of entry ${this.#incomingSnapshotIndex}.`;
+    if (this.isReplaying) return `it is replaying its log up to entry ${this.#recoveredIndex}.`;
     return this.#hasJoined
       ? 'it has started, and waits for the newest entries from a leader.'
       : 'it is joining, and waits for the data from a leader.';

@@ -9,10 +9,14 @@ import type { Raft } from '#core/raft/index.js';
 const MEAN_MULTIPLE_MAX = 8;
 /** The weight of the newest write in the moving average. */
 const MEAN_WEIGHT = 1 / 4;
+/** After a stall, the disk is suspect for this multiple of the limit. */
+const SUSPECT_MULTIPLE = 10;
 
 export class DiskStall {
   #isStalled = false;
   #isSlowest = false;
+  #isSuspect = false;
+  #lastStallAt = -Infinity;
   readonly #limitMs: number;
   /** The id of the oldest pending write, or null if no write is pending. */
   #writeId: number | null = null;
@@ -33,12 +37,20 @@ export class DiskStall {
     return this.#isStalled;
   }
 
+  /**
+   * Whether the disk is stalled, or was a short time ago. A sick disk is not stalled between two of its slow writes,
+   * and its node must not get the leadership back in such a moment.
+   */
+  get isSuspect(): boolean {
+    return this.#isSuspect;
+  }
+
   /** Whether another voter has a much faster disk. If all disks are slow, a new leader would be no better. */
   get isSlowest(): boolean {
     return this.#isSlowest;
   }
 
-  /** Updates `isStalled` and `isSlowest`. `writeId` is the oldest pending write of the log or the vote, or null. */
+  /** Updates the state of the disk. `writeId` is the oldest pending write of the log or the vote, or null. */
   check(writeId: number | null, raft: Raft, now: number): void {
     if (writeId !== this.#writeId) {
       if (this.#writeId !== null) {
@@ -53,6 +65,8 @@ export class DiskStall {
     const toleratedMs = raft.role === 'leader' ? MEAN_MULTIPLE_MAX * this.#meanMs : 0;
     this.#isStalled = writeId !== null && this.#ageMs > Math.max(this.#limitMs, toleratedMs);
     this.#isSlowest = this.#isStalled && now - (this.#overtakenAt ?? now) >= this.#limitMs / 2;
+    if (this.#isStalled) this.#lastStallAt = now;
+    this.#isSuspect = now < this.#lastStallAt + SUSPECT_MULTIPLE * this.#limitMs;
   }
 }
 

@@ -11,7 +11,7 @@ import { describeDifference, type StateCheck } from './state-check.js';
 
 export interface DivergenceDependencies {
   readonly ports: Pick<Ports, 'network' | 'report'>;
-  readonly raft: Pick<Raft, 'role' | 'membership' | 'transferTarget' | 'progress'>;
+  readonly raft: Pick<Raft, 'role' | 'membership' | 'transferTarget' | 'progress' | 'readyVoters'>;
   readonly stepRaft: (event: RaftEvent) => void;
   readonly stateCheck: StateCheck;
   readonly health: Pick<NodeHealth, 'setDivergence'>;
@@ -46,9 +46,11 @@ export function guardAgainstDivergence(dependencies: DivergenceDependencies): vo
 /** A leader answers writes from its state, and sends that state to other nodes. So a node of the majority must lead. */
 function handOver({ raft, stepRaft }: DivergenceDependencies, majority: readonly NodeId[]): void {
   const { voters } = raft.membership;
+  const ready = raft.readyVoters().filter((node) => majority.includes(node));
+  const candidates = ready.length > 0 ? ready : majority;
   const [lastActive] = raft
     .progress()
-    .filter(({ node }) => majority.includes(node) && voters.includes(node))
+    .filter(({ node }) => candidates.includes(node) && voters.includes(node))
     .sort((a, b) => b.lastContactAt - a.lastContactAt);
   stepRaft({ type: 'transfer', to: lastActive?.node ?? null });
 }

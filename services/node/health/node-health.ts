@@ -1,6 +1,9 @@
 /**
  * Decides whether this node is healthy, or which of the problems in `problems.ts` it has. `Replica` runs the check
  * periodically and publishes the result. Proxies, readiness probes and metrics all use this one definition.
+ *
+ * It also decides whether the node is *ready* to lead, which the leader needs to know when it hands over. Unlike
+ * health, that does not end when the node loses its leader or lags under load.
  */
 import { type NodeId, type Raft, isQuorum } from '#core/raft/index.js';
 import { STATE_INTERVAL_MS } from '#core/envelope/frames.js';
@@ -20,6 +23,11 @@ const SILENCE_MS_MIN = 200;
 const NO_QUORUM: Problem = {
   code: 'no-quorum',
   message: 'it is the leader, but no majority answers it; check the other nodes, and the network.',
+};
+
+const CATCHING_UP: Problem = {
+  code: 'behind',
+  message: 'it has returned, and is applying the entries that it has missed.',
 };
 
 const STOPPING: Problem = { code: 'stopping', message: 'it is stopping.' };
@@ -43,6 +51,7 @@ export class NodeHealth {
   #failure: Failure | null = null;
   #divergence: Problem | null = null;
   #hasLostQuorum = false;
+  #isCatchingUp = true;
   #isStopping = false;
   #transferEndedInTerm: number | null = null;
   #checkAt = 0;
@@ -87,6 +96,20 @@ export class NodeHealth {
     return findRemoval(this.#peerRefusals, otherVoters);
   }
 
+  /**
+   * Whether the node has not yet applied all committed entries since its start, or since the leader began to send a
+   * snapshot. Entries that were committed during the replay count too.
+   */
+  get isCatchingUp(): boolean {
+    return this.#isCatchingUp || this.completeness.reason !== null;
+  }
+
+  /** Whether this node could serve at once if it became the leader (docs/decisions.md#ready-leaders). */
+  get isReady(): boolean {
+    const isSound = this.#failure === null && this.#divergence === null && !this.disk.isSuspect;
+    return isSound && !this.#isStopping && !this.isCatchingUp;
+  }
+
   get isStopping(): boolean {
     return this.#isStopping;
   }
@@ -122,13 +145,24 @@ export class NodeHealth {
     const problem = this.contactProblem ?? checkLostEntries(this.#raft);
     // An incomplete state is reported as `behind`, unless another problem explains it.
     const hasOtherCause = problem !== null && problem.code !== 'behind' && !isReplaying;
-    return reason === null || hasOtherCause ? problem : { code: 'behind', message: reason };
+    if (reason !== null && !hasOtherCause) return { code: 'behind', message: reason };
+    return problem ?? (this.#isCatchingUp ? CATCHING_UP : null);
   }
 
   /**
-   * Updates `completeness`; returns true if the state became complete. `caughtUp`: an entry of this term is applied.
+   * Updates `completeness` and `isCatchingUp`, and returns true if either has advanced. Call it after each event while
+   * `isCatchingUp`. `caughtUp`: an entry of this term is applied.
    */
-  checkCompleteness(caughtUp: boolean, now: number): boolean {
+  checkCatchUp(appliedIndex: number, caughtUp: boolean, now: number): boolean {
+    const hasBecomeComplete = this.#checkCompleteness(caughtUp, now);
+    // A leader that has applied the entries of earlier terms serves, even if its own writes leave it no pause.
+    const isCurrent =
+      this.#raft.role === 'leader' ? caughtUp : appliedIndex >= this.#raft.commitIndex;
+    this.#isCatchingUp = this.completeness.reason !== null || !isCurrent;
+    return hasBecomeComplete || !this.#isCatchingUp;
+  }
+
+  #checkCompleteness(caughtUp: boolean, now: number): boolean {
     const problem = this.contactProblem;
     const hasLeaderContact =
       this.#failure === null && (problem === null || problem.code === 'behind');
@@ -196,6 +230,7 @@ export class NodeHealth {
   checkAtRest(): void {
     check('each probe of the leader ends', this.contact.isSettled);
     check('a node at rest can check permissions', this.completeness.knowsRights);
+    check('a node at rest has caught up', !this.isCatchingUp);
   }
 }
 

@@ -184,6 +184,8 @@ export interface HeartbeatReply {
   matchIndex: number;
   /** A copy of `HeartbeatTiming.sent_at_us`, from which the leader computes the round trip. */
   sentAtUs?: number | undefined;
+  /** True if the follower could not serve at once as the leader, for example because it still replays its log. */
+  unready?: boolean | undefined;
 }
 
 /** A follower asks for the commit index, to serve linearizable reads (dissertation, 6.4). */
@@ -1467,7 +1469,7 @@ export const HeartbeatTiming: MessageFns<HeartbeatTiming> = {
 };
 
 function createBaseHeartbeatReply(): HeartbeatReply {
-  return { round: 0, matchIndex: 0, sentAtUs: undefined };
+  return { round: 0, matchIndex: 0, sentAtUs: undefined, unready: undefined };
 }
 
 export const HeartbeatReply: MessageFns<HeartbeatReply> = {
@@ -1480,6 +1482,9 @@ export const HeartbeatReply: MessageFns<HeartbeatReply> = {
     }
     if (message.sentAtUs !== undefined) {
       writer.uint32(24).uint64(message.sentAtUs);
+    }
+    if (message.unready !== undefined) {
+      writer.uint32(32).bool(message.unready);
     }
     return writer;
   },
@@ -1519,6 +1524,14 @@ export const HeartbeatReply: MessageFns<HeartbeatReply> = {
             }
 
             message.sentAtUs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.unready = reader.bool();
             continue;
           }
         }

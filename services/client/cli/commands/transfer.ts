@@ -11,8 +11,7 @@ import { ANY_NODE } from '../invocation.js';
 export const transfer: Command<[string?]> = {
   name: 'transfer',
   usage: '[name]',
-  summary:
-    'transfer the leadership to a node, or to the one with the newest log; exit code 1 if that fails',
+  summary: 'transfer the leadership to a node, or to any that is ready; exit code 1 if that fails',
   completes: 'node',
   async run(invocation, [target]) {
     const cluster = await invocation.status();

@@ -44,6 +44,7 @@ const RAFT: readonly WithoutTerm<Message>[] = [
   { type: 'heartbeat-request', commitIndex: index, round: 4, timing },
   { type: 'heartbeat-reply', round: 4, matchIndex: index },
   { type: 'heartbeat-reply', round: 4, matchIndex: index, sentAtUs: 9 },
+  { type: 'heartbeat-reply', round: 4, matchIndex: index, unready: true },
   { type: 'read-index-request', id: 4 },
   { type: 'read-index-reply', id: 4, index },
   { type: 'read-index-reply', id: 4, index: logIndex(0) },

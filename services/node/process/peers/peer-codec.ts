@@ -148,11 +148,15 @@ function toRaftMessage(term: Term, { $case, value }: RaftBody): Message {
       const request = { type: 'heartbeat-request', term, commitIndex, round: value.round } as const;
       return value.timing?.intervalMs ? { ...request, timing: value.timing } : request;
     }
-    case 'heartbeatReply': {
-      const matchIndex = logIndex(value.matchIndex);
-      const reply = { type: 'heartbeat-reply', term, round: value.round, matchIndex } as const;
-      return value.sentAtUs ? { ...reply, sentAtUs: value.sentAtUs } : reply;
-    }
+    case 'heartbeatReply':
+      return {
+        type: 'heartbeat-reply',
+        term,
+        round: value.round,
+        matchIndex: logIndex(value.matchIndex),
+        ...(value.sentAtUs ? { sentAtUs: value.sentAtUs } : {}),
+        ...(value.unready && { unready: true }),
+      };
     case 'readIndexRequest':
       return { type: 'read-index-request', term, id: value.id };
     case 'readIndexReply': {

@@ -1,6 +1,6 @@
 /**
  * Worlds that aim at the situations of `sometimes.ts` that random light worlds reach only once in many seeds. Every
- * fourth seed has one of `AIMS`, and a fifth of the seeds have one of `RECOVERY_AIMS`.
+ * fourth seed has one of `AIMS`, and another fourth of the seeds have one of `RECOVERY_AIMS`.
  * Whatever a world does not set is still drawn.
  */
 import { COURSES } from './etcd-api/courses.js';
@@ -84,6 +84,22 @@ const SLOW_SNAPSHOTS: PlanOverrides['fixed'] = {
   historyRevisions: 50,
 };
 
+/** Replays take seconds. Meanwhile the leader ends, or sends a snapshot. */
+export const SLOW_REPLAYS: PlanOverrides = {
+  nodes: 3,
+  kinds: ['end-leader-in-replay'],
+  strikeEveryMs: 2_500,
+  fixed: {
+    ...SLOW_SNAPSHOTS,
+    replaySliceMs: 40,
+    snapshotEntries: 500,
+    snapshotQuietMs: 60_000,
+    snapshotBytes: 1 << 20,
+    faultsMs: 8_500,
+    thinkMs: 30,
+  },
+};
+
 const RECOVERY_AIMS: readonly PlanOverrides[] = [
   // The leader's snapshot overtakes the one that a follower writes.
   {
@@ -135,6 +151,7 @@ const RECOVERY_AIMS: readonly PlanOverrides[] = [
       directChance: 0,
     },
   },
+  SLOW_REPLAYS,
 ];
 
 /** Returns null if the seed has no aim. */

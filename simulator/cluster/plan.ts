@@ -111,6 +111,8 @@ export interface Plan {
   readonly floodScale?: number;
   /** The maximum work of a node in one event, in units. With a low value, large operations take several events. */
   readonly sliceUnits: number;
+  /** How long a slice of entries takes at a node whose state is incomplete, as during a replay, ms. Absent: no time. */
+  readonly replaySliceMs?: number;
   /** Encode all messages with the production codecs. */
   readonly transcode: boolean;
 }

@@ -17,6 +17,7 @@ export const RARE: readonly string[] = [
   'log cut across segments',
   'membership: add undone',
   'node asks to lead',
+  'snapshot during a replay',
   'snapshot gone during its transfer',
   'watch: revision ended without further changes',
 ];
@@ -73,6 +74,7 @@ export const SOMETIMES: readonly string[] = [
   'inquiry: Range',
   'keys dropped for a snapshot',
   'large binary value written',
+  'leader ends during a replay',
   'lease expired',
   'lease keep-alive ok',
   'counter increment ok',
@@ -100,6 +102,7 @@ export const SOMETIMES: readonly string[] = [
   'proxy read: parallel',
   'proxy read: read index',
   'read index asked again',
+  'replaying leader hands over',
   'resend answered from the table',
   'session expired',
   'taken back: deposed',

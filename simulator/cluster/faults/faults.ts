@@ -8,6 +8,7 @@ import type { FaultKind, PlannedFault } from './kinds.js';
 import { LeaderFaults } from './leader-faults.js';
 import { NetworkFaults } from './network-faults.js';
 import { processStrikes } from './process-faults.js';
+import { endLeaderInReplay } from './replay-faults.js';
 import { snapshotStrikes } from './snapshot-faults.js';
 import { FaultContext, type FaultEvent, type Targets } from './fault-context.js';
 
@@ -36,6 +37,7 @@ export class Faults {
       ...diskStrikes(this.context),
       ...snapshotStrikes(this.context),
       'older-disk': (random) => copyDisk(this.context, random),
+      'end-leader-in-replay': (random) => endLeaderInReplay(this.context, random),
       'add-member': () => targets.operator.add(),
       'add-in-isolation': () => this.leaders.addInIsolation(),
       'remove-member': (random) => this.removeMember(random),

@@ -10,6 +10,7 @@ export const INDEPENDENT_KINDS = [
   'full-send-buffers',
   'damaged-snapshot',
   'add-in-isolation',
+  'end-leader-in-replay',
 ] as const;
 
 export const FAULT_KINDS = [

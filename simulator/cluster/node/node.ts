@@ -18,6 +18,7 @@ import type { Greeting } from './peer-links.js';
 import { NodePeers, type PeersOwner } from './peers.js';
 import { simulatedPasswords } from '../etcd-api/users.js';
 import { PropertyBroken } from '../invariants/index.js';
+import { isReplaying } from '../invariants/ready-leader.js';
 import { checkSnapshotFiles } from '../invariants/snapshot-files.js';
 import { counterClientsOf } from '../plan.js';
 import { Process } from '../process.js';
@@ -73,6 +74,8 @@ export class SimulatedNode extends Process implements PeersOwner {
   /** How long after the start of its next repair the node crashes; null: it does not. */
   private crashInRepairMs: number | null = null;
   private sendBuffersFullUntil = 0;
+  /** When the current slice of the replay ends, on the node's clock. Until then, no timer of the node fires. */
+  private sliceEndsAt = -Infinity;
 
   constructor(
     world: Environment,
@@ -292,6 +295,7 @@ export class SimulatedNode extends Process implements PeersOwner {
     this.replica = null;
     this.leaving = false;
     this.starting = null;
+    this.sliceEndsAt = -Infinity;
     this.clientStreams.clear();
     this.streams = null;
     this.peers.drop();
@@ -312,7 +316,7 @@ export class SimulatedNode extends Process implements PeersOwner {
   }
 
   protected deadline(): number {
-    return this.replica?.deadline() ?? Infinity;
+    return Math.max(this.replica?.deadline() ?? Infinity, this.sliceEndsAt);
   }
 
   protected override giveOut(): void {
@@ -447,6 +451,9 @@ export class SimulatedNode extends Process implements PeersOwner {
     const { replica } = this;
     if (replica === null) return;
     if (replica.store.isApplying) this.world.count('entry applied in several events');
+    // Messages do not postpone the end of the slice, or they would keep the timers from ever firing.
+    if (replica.work.applied > 0 && isReplaying(replica) && this.clock >= this.sliceEndsAt)
+      this.sliceEndsAt = this.clock + (this.world.plan.replaySliceMs ?? 0);
     this.watch.stepped(this);
     if (replica.failure !== null) {
       if (this.leaving) return;

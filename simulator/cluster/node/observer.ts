@@ -5,6 +5,7 @@ import { allMembers, type NodeId } from '#core/raft/index.js';
 import { segmentPath } from '#core/storage/index.js';
 import type { ReplicaEvent } from '#services/node/ports.js';
 import { PropertyBroken } from '../invariants/broken.js';
+import { ReadyLeader } from '../invariants/ready-leader.js';
 import { ServedState } from '../invariants/served-state.js';
 import type { Invariants } from '../invariants/index.js';
 import type { KeyDeadlines } from '../invariants/key-deadlines.js';
@@ -19,7 +20,7 @@ import type { Random } from '../random.js';
 
 export interface ObservedWorld {
   readonly now: number;
-  readonly plan: { readonly trailingEntries: number };
+  readonly plan: { readonly trailingEntries: number; readonly heartbeatMs: number };
   readonly invariants: Invariants;
   readonly keyDeadlines: KeyDeadlines | null;
   readonly reference: ReferenceStore;
@@ -46,6 +47,7 @@ export class NodeObserver implements NodeWatch {
   private readonly questions = new Map<number, number>();
   private readonly servedState = new ServedState();
   private readonly promises = new Map<SimulatedNode, NodePromises>();
+  private readonly readyLeaders = new Map<SimulatedNode, ReadyLeader>();
   /** The learners that a node knew before its current event. */
   private learnersBefore: readonly NodeId[] = [];
   /** The newest revision that any node has applied. */
@@ -68,11 +70,16 @@ export class NodeObserver implements NodeWatch {
     invariants.started(view);
     this.servedState.started(view, views.all, node.clock);
     this.promises.set(node, new NodePromises(node.name, view.replica, this.world.reference));
+    this.readyLeaders.set(
+      node,
+      new ReadyLeader(node.name, view.replica, this.world.plan.heartbeatMs),
+    );
   }
 
   handling(node: SimulatedNode, event: ReplicaEvent): void {
     this.learnersBefore = node.replica?.raft.membership.learners ?? [];
     this.promises.get(node)?.handling(event, node.clock);
+    this.readyLeaders.get(node)?.handling(event, node.clock);
   }
 
   replied(node: SimulatedNode, connection: number, replies: readonly Reply[]): void {
@@ -89,6 +96,7 @@ export class NodeObserver implements NodeWatch {
     this.world.invariants.stepped(view);
     this.servedState.stepped(view, node.clock);
     this.promises.get(node)?.stepped(node.clock, node.unreadBytes());
+    this.readyLeaders.get(node)?.stepped(node.clock);
     this.countShortages(view.replica);
     const { revision } = view.replica.store;
     if (revision > this.newestRevision) this.newestRevision = revision;
@@ -97,6 +105,7 @@ export class NodeObserver implements NodeWatch {
   stopped(node: SimulatedNode): void {
     this.world.views.down(node);
     this.promises.delete(node);
+    this.readyLeaders.delete(node);
     if (node.leaving) this.world.faults.restartLater(node, this.world.random);
   }
 
@@ -142,6 +151,13 @@ export class NodeObserver implements NodeWatch {
       case 'decision':
         if (report.phrase.code === 'log-truncated') this.cut(node, report.phrase);
         if (report.phrase.code === 'snapshot-damaged') this.world.count('snapshot rejected');
+        if (report.phrase.code === 'not-ready-to-lead')
+          this.world.count('replaying leader hands over');
+        if (
+          report.phrase.code === 'receiving-snapshot' &&
+          node.replica?.completeness.isReplaying === true
+        )
+          this.world.count('snapshot during a replay');
         return;
       case 'disk-full':
       case 'failed':

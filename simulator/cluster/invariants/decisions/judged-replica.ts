@@ -42,7 +42,7 @@ export class JudgedReplica extends Replica {
 }
 
 function emptyOutput(): Output {
-  return { messages: [], replies: [], diskWrites: [], problem: '' };
+  return { messages: [], replies: [], diskWrites: [], problem: null };
 }
 
 function recording(ports: Ports, recorder: { readonly output: Output }): Ports {

@@ -11,8 +11,8 @@ export interface RoleOutput {
   readonly messages: Message[];
   /** The ids of the disk requests for the log and the vote. */
   readonly diskWrites: number[];
-  /** The problem that the node has published in this event, if any. */
-  problem: string;
+  /** The problem that the node has published in this event; empty: it is healthy; null: it has not published. */
+  problem: string | null;
 }
 
 /** The shortest silence of a majority that a leader reports as a problem. */
@@ -27,6 +27,8 @@ class TermEvidence {
   suspectAt = -Infinity;
   /** When this node won the election. */
   electedAt = Infinity;
+  /** Whether this node has led with entries left to apply, before it was healthy with its current state. */
+  hasLedWhileCatchingUp = false;
   readonly answeredAt = new Map<NodeId, number>();
   /** The index that each follower has acknowledged in its last reply to entries; 0 after a refusal. */
   readonly acknowledged = new Map<NodeId, number>();
@@ -45,6 +47,8 @@ export class RoleDecisions {
   private diskStalledAt = -Infinity;
   private quorumSilentAt = -Infinity;
   private wasAskedToLeave = false;
+  /** Whether the node has published that it is healthy, since its start or the last snapshot that it was sent. */
+  private wasHealthy = false;
 
   constructor(
     private readonly config: ReplicaConfig,
@@ -61,7 +65,11 @@ export class RoleDecisions {
 
     this.record(event, now);
     this.recordDisk(event, output, now);
+    this.wasHealthy =
+      this.replica.completeness.reason === null && (this.wasHealthy || output.problem === '');
     if (raft.role === 'leader') {
+      const hasEntries = this.replica.store.appliedIndex < raft.commitIndex;
+      this.term.hasLedWhileCatchingUp ||= hasEntries && !this.wasHealthy;
       this.term.electedAt = Math.min(this.term.electedAt, now);
       if (this.isMajoritySilent(NO_QUORUM_MS, now)) this.quorumSilentAt = now;
     }
@@ -140,8 +148,12 @@ export class RoleDecisions {
     const { role, transferTarget, membership } = this.replica.raft;
     if (this.diskStalledAt >= this.term.electedAt) return;
 
+    // So load alone never moves the leadership.
     if (transferTarget !== null)
-      this.justify('a leader with a working disk hands over only on request', this.wasAskedToLeave);
+      this.justify(
+        'a leader that can serve hands over only on request',
+        this.wasAskedToLeave || this.term.hasLedWhileCatchingUp,
+      );
     if (role !== 'leader' && membership.voters.includes(this.config.nodeId)) {
       const isAlone = this.isMajoritySilent(this.config.electionTimeoutMsMax, now);
       this.justify('a leader with a working disk steps down only without a majority', isAlone);
@@ -158,7 +170,7 @@ export class RoleDecisions {
   }
 
   /** A published problem may come from the previous check of the health. */
-  private judgeProblem(problem: string, now: number): void {
+  private judgeProblem(problem: string | null, now: number): void {
     const checkedAt = now - STATE_INTERVAL_MS;
     if (problem === 'disk-stalled')
       this.justify(

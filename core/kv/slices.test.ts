@@ -7,6 +7,7 @@ import { Driver, EVERYTHING, put, range, remove, txn } from './testing/driver.js
 import type { Applied, Command } from './commands/command.js';
 import type { Operation } from './types.js';
 import { isReadOnly } from './validation.js';
+import { unitsOf } from './work.js';
 import { upTo } from '#testing/jest/size.js';
 
 const scripts = fc.array(fc.array(fc.nat(1 << 20), { minLength: 3, maxLength: 40 }), {
@@ -131,6 +132,50 @@ describe('an entry that takes several slices', () => {
     const driver = new Driver(rules);
     for (let n = 0; n < 1_000; n++) driver.do(put(`k${String(n)}`, 'x'));
     expect(inSlices(driver.store, remove('k', 'l'), 100).slices).toHaveLength(1);
+  });
+});
+
+describe('the work of a read of large values', () => {
+  const KEYS = 20;
+  const BYTES = 20_000;
+
+  function withPairs(keyBytes: number, valueBytes: number): Store {
+    const driver = new Driver();
+    for (let n = 0; n < KEYS; n++)
+      driver.do(put(`k${String(n)}`.padEnd(keyBytes, '-'), 'x'.repeat(valueBytes)));
+    return driver.store;
+  }
+
+  function workOf(store: Store, read: Operation): number {
+    const before = store.workDone;
+    expect(store.read(read).kind).toBe(read.kind);
+    return store.workDone - before;
+  }
+
+  test.each([
+    ['in the order of the keys', range('k', 'l')],
+    ['sorted', range('k', 'l', { sortOrder: 'descend' })],
+    ['counted at a revision', range('k', 'l', { revision: KEYS, countOnly: true })],
+    ['of one key at a revision', range('k0', null, { revision: KEYS })],
+  ])('does not depend on their size for a range %s, which takes only views', (_, read) => {
+    expect(workOf(withPairs(0, BYTES), read)).toBe(workOf(withPairs(0, 1), read));
+  });
+
+  test('includes the keys that a range without values copies', () => {
+    const read = range('k', 'l', { keysOnly: true });
+    expect(workOf(withPairs(1_000, 1), read)).toBeGreaterThan(unitsOf(KEYS * 1_000));
+  });
+
+  test('includes the bytes of a response that is encoded in one piece', () => {
+    const store = withPairs(0, BYTES);
+    const read = txn([], [range('k', 'l')]);
+    expect(workOf(store, read)).toBeGreaterThan(unitsOf(KEYS * BYTES));
+
+    for (const write of [txn([], [put('a', 'x'), range('k', 'l')]), remove('k', 'l', true)]) {
+      const before = store.workDone;
+      inSlices(store, write, 1_000);
+      expect(store.workDone - before).toBeGreaterThan(unitsOf(KEYS * BYTES));
+    }
   });
 });
 

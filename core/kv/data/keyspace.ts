@@ -55,6 +55,8 @@ interface RangeQuery {
   readonly bytesMax: number;
   /** True if values do not count for `bytesMax`. */
   readonly keysOnly: boolean;
+  /** True if the bytes of the pairs count as work. The search itself takes only views of them. */
+  readonly countsBytes: boolean;
 }
 
 export interface KeyspaceState {
@@ -281,7 +283,7 @@ export class Keyspace {
 
   /** Finds the pairs of a range. Nothing may change before the search is finished. */
   *findPairs(range: KeyRange, query: RangeQuery): Steps<PairsFound> {
-    const { at, limit, bytesMax, keysOnly } = query;
+    const { at, limit, bytesMax, keysOnly, countsBytes } = query;
     if (range.end === null) return this.#findPair(range.key, query);
 
     let pairs: Pair[] = [];
@@ -300,7 +302,8 @@ export class Keyspace {
       if (!isWanted) continue;
 
       const size = responseBytes(pair, keysOnly);
-      this.counter.total += unitsOf(size) - 1; // The iterator has already counted one unit.
+      // The iterator has already counted one unit.
+      if (countsBytes) this.counter.total += unitsOf(size) - 1;
       bytes += size;
       if (bytes <= bytesMax) pairs.push(pair);
       else if (pairs.length > 0) pairs = [];
@@ -308,12 +311,12 @@ export class Keyspace {
     return { pairs, count, bytes };
   }
 
-  #findPair(key: ByteString, { at, bytesMax, keysOnly }: RangeQuery): PairsFound {
+  #findPair(key: ByteString, { at, bytesMax, keysOnly, countsBytes }: RangeQuery): PairsFound {
     const pair = this.getAsOf(key, at);
     this.counter.total++;
     if (pair === undefined) return { pairs: [], count: 0, bytes: 0 };
     const bytes = responseBytes(pair, keysOnly);
-    this.counter.total += unitsOf(bytes);
+    if (countsBytes) this.counter.total += unitsOf(bytes);
     return { pairs: bytes <= bytesMax ? [pair] : [], count: 1, bytes };
   }
 

@@ -62,9 +62,22 @@ export class AnswerReader {
     if (countOnly && asOf === NEWEST)
       return rangeResult(range, [], this.#keyspace.count(range), revision);
     const bytesMax = countOnly ? 0 : Math.max(0, this.#bytesLeft);
-    const found = yield* this.#keyspace.findPairs(range, { at: asOf, limit, bytesMax, keysOnly });
+    const query = { at: asOf, limit, bytesMax, keysOnly, countsBytes: this.#countsBytes(range) };
+    const found = yield* this.#keyspace.findPairs(range, query);
     if (!countOnly) this.#bytesLeft -= found.bytes;
     return rangeResult(range, found.pairs, found.count, revision);
+  }
+
+  /**
+   * A pair is a view of the stored bytes, so finding it takes one unit of work, whatever its size. A range outside a
+   * transaction may then be sent in parts, and the node counts the bytes of each message that it encodes. The bytes
+   * count here in two cases:
+   * - The response to a transaction or a write is encoded in one piece. The budget for applying entries does not
+   *   include the replies, so it must see that work here.
+   * - `applyKeysOnly` copies the keys.
+   */
+  #countsBytes({ keysOnly }: Range): boolean {
+    return this.#bytesLeft !== Infinity || keysOnly;
   }
 
   /** Reads a range with a sort order or filters. */
@@ -75,11 +88,12 @@ export class AnswerReader {
     const size = range.limit === 0 ? overflowCount : Math.min(range.limit, overflowCount);
     const query = { at: asOf, after: undefined, size };
     const { items, more, count } = yield* select(this.#keyspace, range, query);
+    const countsBytes = this.#countsBytes(range);
     const pairs: Pair[] = [];
     for (const item of items) {
       if (counter.left <= 0) yield;
       const pair = applyKeysOnly(selectedPair(this.#keyspace, item, asOf), range);
-      counter.total += unitsOf(bytesOfPair(pair));
+      counter.total += countsBytes ? unitsOf(bytesOfPair(pair)) : 1;
       this.#bytesLeft -= bytesOfPair(pair);
       if (this.hasOmittedPairs) return { kind: 'range', revision, pairs: [], more: true, count };
       pairs.push(pair);
@@ -90,7 +104,7 @@ export class AnswerReader {
   /** Reads the pairs that a deletion of this range is about to remove. */
   *previousPairs(range: KeyRange): Steps<readonly Pair[]> {
     const bytesMax = Math.max(0, this.#bytesLeft);
-    const query = { at: NEWEST, limit: 0, bytesMax, keysOnly: false };
+    const query = { at: NEWEST, limit: 0, bytesMax, keysOnly: false, countsBytes: true };
     const { pairs, bytes } = yield* this.#keyspace.findPairs(range, query);
     this.#bytesLeft -= bytes;
     return pairs;

@@ -160,6 +160,15 @@ test('reads that may be answered at the same moment are answered in several turn
   expect(bench.handler.waiting).toBe(0);
 });
 
+test('the encoded bytes of short ranges count for the work limit of an event', () => {
+  const bench = new Bench(filled(10, 20_000));
+  for (let id = 1; id <= 100; id++) bench.ask(id, 'k', 'l', 0, RequestKind.read);
+  bench.handler.reads.confirmBatch(bench.handler.reads.closeBatch() ?? 0, 10);
+  while (bench.settle(0));
+  expect(bench.turns.flat()).toHaveLength(100);
+  for (const turn of bench.turns) expect(bytesOf(turn)).toBeLessThan(2.5 * MEBIBYTE);
+});
+
 test('the parts that were not granted wait; cancelled, the answer ends in words', () => {
   const bench = new Bench(filled(40, MEBIBYTE / 8));
   bench.ask(1, 'k', 'l', 1);

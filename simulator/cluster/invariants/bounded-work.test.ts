@@ -1,12 +1,9 @@
 /** Plants limits for one event that are too high. The simulator must find that, and name the kind of work. */
 import { SHARE_BYTES } from '#core/admission/fair-queue.js';
-import { productionRules, unitsOf } from '#core/kv/index.js';
-import { drawPlan } from '../draw-plan.js';
+import { productionRules } from '#core/kv/index.js';
 import { run, type PlanOverrides } from '../index.js';
 import { Replica } from '../state-machines.js';
 import { checkRouting } from './bounded-routing.js';
-import { BoundedWork } from './bounded-work.js';
-import type { NodeView } from './view.js';
 
 /** Small slices, many keys, and a follower that is sent a snapshot. */
 const MANY_KEYS: PlanOverrides = {
@@ -56,30 +53,6 @@ test('a node that restores a received snapshot in one event is found', () => {
     return { rules: { ...rules, state: { ...productionRules, sliceOf } } };
   });
   expect(failure).toContain('to put a received state together');
-});
-
-describe('a node counts 4 MB of work in one event', () => {
-  const STATE_BYTES = 4_000_000;
-
-  function check(kind: keyof Replica['work'], largeValueBytes: number, memory: number): void {
-    const plan = drawPlan(1, { fixed: { sliceUnits: 10, chunkBytes: 1_024, largeValueBytes } });
-    const none = { restored: 0, received: 0, replicated: 0, applied: 0, answered: 0, saved: 0 };
-    const replica = { work: { ...none, [kind]: unitsOf(STATE_BYTES) }, store: { memory } };
-    new BoundedWork(plan).stepped({ name: 'ada', replica } as unknown as NodeView);
-  }
-
-  test.each(['received', 'answered'] as const)(
-    'as %s work, that passes only if it has so many bytes of large values',
-    (kind) => {
-      expect(() => check(kind, 20_000, STATE_BYTES)).not.toThrow();
-      expect(() => check(kind, 20_000, STATE_BYTES / 10)).toThrow('bounded work');
-      expect(() => check(kind, 0, STATE_BYTES)).toThrow('bounded work');
-    },
-  );
-
-  test('large values excuse no work for entries', () => {
-    expect(() => check('applied', 20_000, STATE_BYTES)).toThrow('to apply entries');
-  });
 });
 
 test('a proxy that sends too much of its queue is found', () => {

@@ -68,14 +68,12 @@ const WORDS: Readonly<Record<keyof Work, string>> = {
 
 export class BoundedWork implements Property {
   private readonly max: Work;
-  private readonly largeValueUnits: number;
 
   constructor(plan: WorkPlan = PRODUCTION) {
     // Older kept plans lack some of these settings.
     const all = { ...PRODUCTION, ...plan };
     const { sliceUnits, chunkBytes, batchBytesMax } = all;
-    this.largeValueUnits = unitsOf(all.largeValueBytes);
-    const pair = LARGEST_PAIR_UNITS + 2 * this.largeValueUnits;
+    const pair = LARGEST_PAIR_UNITS + 2 * unitsOf(all.largeValueBytes);
     const clients = CLIENT_SLICES * sliceUnits + KEYS_OF_ANSWER + pair;
     const batch = 2 * Math.ceil(batchBytesMax / SHORTEST_ENTRY) + pair;
     const written = Math.max(BATCHES_MAX * batch, 2 * REQUESTS_MAX);
@@ -94,19 +92,13 @@ export class BoundedWork implements Property {
   }
 
   stepped({ name, replica }: NodeView): void {
-    const { work, store } = replica;
-    // A range of few keys is found in one piece. The node counts the bytes of its values, although it only takes views
-    // of them, and then sends them in parts.
-    const values = Math.min(KEYS_OF_ANSWER * this.largeValueUnits, unitsOf(store.memory));
-
+    const { work } = replica;
     for (const kind of Object.keys(WORDS) as (keyof Work)[]) {
-      const mayRead = kind === 'received' || kind === 'answered';
-      const max = this.max[kind] + (mayRead ? values : 0);
-      if (work[kind] <= max) continue;
+      if (work[kind] <= this.max[kind]) continue;
       throw new PropertyBroken(
         'bounded work',
         `${name} did ${String(work[kind])} units of work in one event to ${WORDS[kind]}, ` +
-          `the most is ${String(max)}`,
+          `the most is ${String(this.max[kind])}`,
       );
     }
   }

@@ -5,7 +5,9 @@ import { Shutdown, SHUTDOWN_TICK_MS } from '#services/proxy/shutdown.js';
 import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 import { ClientMemory } from '#core/memory/client-memory.js';
 import { AdmittedStreams } from './admitted-streams.js';
-import type { Reply, Welcome } from '#core/envelope/frames.js';
+import type { Reply, Request, Welcome } from '#core/envelope/frames.js';
+import { decode } from '#core/protobuf/index.js';
+import { Position } from '#proto/generated/messages.js';
 import { ApiServer } from './etcd-api/server.js';
 import { checkRouting, QUEUE_REQUESTS_AT_ONCE } from './invariants/bounded-routing.js';
 import { JudgedRouter } from './invariants/decisions/judged-router.js';
@@ -44,6 +46,10 @@ export class SimulatedProxy extends Process {
   shutdown = this.createShutdown();
   /** One check for each time that the process has run. */
   readonly readChecks: MonotonicReads[] = [];
+  /** Called when the proxy has no memory for a watch that resumes. Such a watch retries until it gets memory. */
+  onResumeRefused: (() => void) | null = null;
+  /** The requests of the router's current event. The router refuses a watch in the event that brings it. */
+  private arriving: readonly Request[] = [];
   /** This is null if the process is down, or no client speaks etcd's API. */
   private api: ApiServer | null = null;
   private finishedCalls = new FinishedCalls();
@@ -197,7 +203,7 @@ export class SimulatedProxy extends Process {
         toClient: (connection, replies) => {
           readCheck.recordReplies(connection, replies);
           this.finishedCalls.recordReplies(connection, replies, this.clock);
-          this.countReplies(replies, memory);
+          this.observeReplies(replies, memory);
           if (connection.kind === 'api') this.api?.replies(replies);
           else if (connection.kind === 'stream') this.streams?.reply(connection.id, replies);
         },
@@ -361,6 +367,7 @@ export class SimulatedProxy extends Process {
     if (this.router === null) return;
     this.readChecks.at(-1)?.recordEvent(event);
     this.finishedCalls.recordEvent(event);
+    this.arriving = event.type === 'client-requests' ? event.requests : [];
     const { router } = this;
     const before = event.type === 'node-replies' ? router.view() : null;
     router.handle(event, this.clock);
@@ -368,13 +375,21 @@ export class SimulatedProxy extends Process {
     checkRouting(this.name, this.router.work, event.type === 'client-requests');
   }
 
-  private countReplies(replies: readonly Reply[], memory: ClientMemory): void {
-    for (const { code, message, pairsOmitted } of replies) {
+  private observeReplies(replies: readonly Reply[], memory: ClientMemory): void {
+    for (const { id, code, message, pairsOmitted } of replies) {
       if (this.isStopping && code === 'stopping') this.world.count('proxy refuses while it stops');
-      if (code === 'overloaded' && message === memory.shortageText)
+      if (code === 'overloaded' && message === memory.shortageText) {
         this.world.count('watch: no memory in the proxy');
+        if (this.isResuming(id)) this.onResumeRefused?.();
+      }
       if (pairsOmitted === true) this.world.count('answer omits its pairs');
     }
+  }
+
+  /** A new watch may have a position too, but without a revision. */
+  private isResuming(watchId: number): boolean {
+    const position = this.arriving.find(({ id }) => id === watchId)?.position;
+    return position !== undefined && decode(Position, position).revision > 0;
   }
 
   private countReads(before: RouterView, after: RouterView): void {

@@ -130,6 +130,7 @@ function live(world: World): Verification {
 
   // From here on, no delay excuses a request that waits, and no restart hides what a process has kept.
   world.network.endSpikes();
+  world.flooder?.crash('leaves, because it is never idle');
   const servers = [...world.soundMembers, ...world.proxies];
   const incarnations = servers.map(({ incarnation }) => incarnation);
 

@@ -35,12 +35,18 @@ const LONG_COMPARE = {
 export class Flooder extends Process {
   private nextId = 1;
   private readonly longTxnIds = new Set<number>();
+  private readonly streams: Stream<WireMessage>[] = [];
 
   /** Floods the target on a new connection. Earlier connections stay open. */
   flood(target: Process): void {
     this.start();
     const greeting: WireMessage = { type: 'greeting', from: 'client', name: this.name };
     this.world.network.dial('envelope', this.number, target.number, greeting, this.world.now);
+  }
+
+  /** Counts the connections that the target has not closed yet. Each of them is one flood. */
+  countFloodsAt(target: Process): number {
+    return this.streams.filter(({ ends, over }) => ends[1] === target.number && !over[1]).length;
   }
 
   /** Clients accept no connections. */
@@ -71,6 +77,7 @@ export class Flooder extends Process {
   }
 
   private opened(stream: Stream<WireMessage>): void {
+    this.streams.push(stream);
     const read = encodeRequest('Range', EVERYTHING);
     const staleRead = encodeRequest('Range', EVERYTHING, true);
     const farRead = encodeRequest('Range', { key: 'k'.repeat(FAR_KEY_BYTES) }, true);

@@ -34,8 +34,7 @@ export function mustRecover(world: World): void {
 
   world.trace.say(world.now, 'world', 'all is healed');
   world.faults.healRest();
-  // A flood is a fault too. While its watches fill a proxy's memory, a paused watch cannot resume.
-  world.flooder?.crash('leaves, because the faults are over');
+  endFloodsThatBlockWatches(world);
   world.operator.paused = false;
   const { clients, leaseHolders, watchers, etcdClients } = world;
   for (const client of [...clients, ...leaseHolders, ...watchers, ...etcdClients])
@@ -74,6 +73,21 @@ export function mustRecover(world: World): void {
   world.examine();
   if (!settled) throw new NotConverged(standing(world));
   mustDeliver(world, DELIVERED_WITHIN_MS);
+}
+
+/**
+ * A cluster must recover during a flood, with one exception. Each flood has its own share of a proxy's memory, so
+ * several floods can hold all memory for watches. A paused or interrupted watch can then never resume. So the floods
+ * end when a proxy refuses such a watch. A single flood must leave room for the watch, and is no excuse.
+ */
+function endFloodsThatBlockWatches({ flooder, proxies }: World): void {
+  if (flooder === null) return;
+  for (const proxy of proxies) {
+    proxy.onResumeRefused = () => {
+      if (flooder.countFloodsAt(proxy) > 1)
+        flooder.crash(`leaves, because a watch cannot resume at ${proxy.name}`);
+    };
+  }
 }
 
 /**

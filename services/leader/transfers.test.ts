@@ -20,3 +20,25 @@ test.each([
   }
   expect(attempts).toEqual(expected);
 });
+
+test.each([
+  [300, [300], null],
+  [Infinity, [], 'not-handed-over'],
+])(
+  'a named target that is ready after %d ms gets these attempts: %j',
+  (readyAt, expected, code) => {
+    const attempts: number[] = [];
+    let now = 0;
+    const raft = { term: 1, transferTarget: null, readyVoters: () => (now < readyAt ? [] : [2]) };
+    const transfers = new Transfers({
+      config: { name: 'ada', heartbeatMs: 100 } as ReplicaConfig,
+      raft: raft as unknown as Raft,
+      stepRaft: () => void attempts.push(now),
+    });
+
+    let result: ReturnType<Transfers['transferTo']> = null;
+    for (; now <= 500 && result === null && attempts.length === 0; now += 100)
+      result = transfers.transferTo(nodeId(2), now);
+    expect([attempts, result?.code ?? null]).toEqual([expected, code]);
+  },
+);

@@ -246,18 +246,6 @@ test('after a restart of all nodes, the winner keeps the leadership while no oth
   expect(cluster.winners.length).toBeLessThanOrEqual(2);
 });
 
-test('a node is neither ready nor healthy until it has also applied what was committed during its replay', () => {
-  const cluster = new Cluster({ clients: 0 });
-  const [leader, returned] = cluster.byRole;
-  cluster.restart(returned);
-  cluster.beginWrites(300);
-  cluster.until(() => raftOf(returned).commitIndex > LOG_ENTRIES + 300);
-
-  const isReady = (): boolean => raftOf(leader).readyVoters().includes(returned.id);
-  cluster.until(() => isReady() || replicaOf(returned).state().problem === '');
-  expect(replicaOf(returned).store.appliedIndex).toBe(raftOf(leader).commitIndex);
-});
-
 test('a follower that is stopping is not ready', () => {
   const cluster = new Cluster({ clients: 0 });
   const [leader, stopping, other] = cluster.byRole;

@@ -169,6 +169,13 @@ class Node {
     return this.wait(100);
   }
 
+  /** Sends a heartbeat, and returns whether the reply says that the node is ready to lead. */
+  saysReady(): boolean {
+    const { commitIndex } = this.replica.raft;
+    this.hear({ type: 'heartbeat-request', term: TERM, commitIndex, round: 0 });
+    return this.#sent.findLast((sent) => sent.type === 'heartbeat-reply')?.unready !== true;
+  }
+
   lead(): this {
     const next = term(TERM + 1);
     this.handle({ type: 'campaign' });
@@ -308,6 +315,15 @@ test.each<[string, () => Node]>([
   );
   expect(await node.operate('listFiles')).toEqual({ files: [] });
   expect(((await node.operate('observe')) as NodeReport).status?.log).not.toEqual([]);
+});
+
+test('a node is neither healthy nor ready until it has applied what was committed during its replay', () => {
+  const node = new Node(LONG).follow(LONG).follow(3 * LONG);
+  while (node.replica.completeness.reason !== null) node.handle({ type: 'tick' });
+  expect([node.problem, node.saysReady()]).toEqual(['behind', false]);
+
+  while (node.replica.store.appliedIndex < 3 * LONG) node.handle({ type: 'tick' });
+  expect([node.problem, node.saysReady()]).toEqual(['', true]);
 });
 
 describe('while the log enables authentication and the state does not', () => {

@@ -9,6 +9,8 @@ export interface Case {
   readonly isNodeProgram?: true;
   /** Each turn injects this fault, and measures the pause instead of a rate. */
   readonly fault?: 'kill' | 'freeze' | 'restart';
+  /** `replay.ts` measures this case. The load only describes the keys that fill the log. */
+  readonly isReplay?: true;
   /** The length of a turn, if the usual one is too short. */
   readonly seconds?: number;
 }
@@ -42,6 +44,12 @@ export const CASES: readonly Case[] = [
     title: 'the leader is frozen, at 200 gets a second',
     load: { ...STEADY_PUTS, kind: 'get' },
     fault: 'freeze',
+  },
+  {
+    name: 'replay',
+    title: 'the leader ends while a follower replays 80,000 transactions, 1 caller',
+    load: { kind: 'put', ...SMALL, keys: 5_000, callers: 1 },
+    isReplay: true,
   },
   {
     name: 'put1',

@@ -15,6 +15,7 @@ import { delayLoopback, measureRoundTripMs } from './delay.js';
 import { EtcdCluster } from './etcd/etcd-cluster.js';
 import { HOW_TO_BUILD, NEWEST_ETCD } from './etcd/go-programs.js';
 import { measureCase } from './measurement.js';
+import { measureReplay } from './replay.js';
 import { formatReport } from './report.js';
 import { isOnlyEtcd, needsEtcd, prepareSystem, type System } from './systems.js';
 
@@ -44,7 +45,7 @@ Settings follow a commit after commas: HEAD,LOG_LEVEL=debug
 
 ${wrapAnsi(`Cases: ${CASES.map(({ name }) => name).join(', ')}`, HELP_COLUMNS)}
 The cases node-* use the commit's library, or npm's etcd3. All others use
-etcd's Go client.
+etcd's Go client, except replay, which measures only Relevo, with its library.
 
 docs/performance.md explains the method.`;
 
@@ -96,7 +97,8 @@ async function compare(names: readonly string[], options: Options): Promise<void
     console.log(`\n${each.name}: ${each.title}\n`);
     // After an error, the directory stays for its logs.
     const directory = mkdtempSync(join(RESULTS, 'data-'));
-    const samples = await measureCase(each, {
+    const measure = each.isReplay === true ? measureReplay : measureCase;
+    const samples = await measure(each, {
       systems,
       callersFor: each.isNodeProgram === true ? nodeCallers : goCallers,
       directory,

@@ -26,7 +26,7 @@ const COLD_MS = 3_000;
 const RAMP_MS = 200;
 /** The shortest measurement of a failover. It begins `RAMP_MS` before the fault. */
 const FAILOVER_MS = 800;
-const TIMEOUT_MS = 120_000;
+export const TIMEOUT_MS = 120_000;
 const IDLE_SAMPLE_MS = 200;
 /** A system is idle if it uses less than this share of a core. */
 const IDLE_SHARE = 0.3;
@@ -153,14 +153,14 @@ function measureMemory(system: System): Omit<Sample, 'failed'> {
   };
 }
 
-async function findLeader(system: System): Promise<ClusterProcess> {
+export async function findLeader(system: System): Promise<ClusterProcess> {
   const leader = await poll(TIMEOUT_MS, () => system.leader());
   if (leader === null) throw new Error('a cluster has no leader');
   return leader;
 }
 
 /** Work that is left over, such as a snapshot, must not slow the next system. It counts as processor time. */
-function waitUntilIdle(system: System): Promise<void> {
+export function waitUntilIdle(system: System): Promise<void> {
   const isIdle = async (): Promise<boolean> => {
     const dead = processesOf(system).find(({ died }) => died);
     if (dead !== undefined) throw new Error(`${dead.name} has ended; see ${dead.settings.logFile}`);

@@ -36,3 +36,19 @@ test('the report shows the cold rate without a ratio, because it is not measured
     '| failed requests | 0 | 0 |',
   ]);
 });
+
+test('the report shows the worst wait and each round, because a median hides a rare pause', () => {
+  const samples = [
+    [120, 4_000, 110].map((killWaitMs) => ({ killWaitMs, failed: 0 })),
+    [{ failed: 0 }],
+  ];
+
+  expect(formatReport(['.', 'etcd'], samples).replaceAll(/ +/g, ' ').split('\n')).toEqual([
+    '| | . | etcd |',
+    '| --- | --- | --- |',
+    '| longest wait after SIGKILL, ms | 120 | |',
+    '| worst | 4,000 | |',
+    '| each round | 120 4000 110 | |',
+    '| failed requests | 0 | 0 |',
+  ]);
+});

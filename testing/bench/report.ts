@@ -20,9 +20,17 @@ const METRICS = [
   { name: 'watchMemoryMiB', label: "the nodes' memory for the watches, MiB", isCompared: true },
 ] as const;
 
+/** These waits are either short or long, so a median hides much. The report also shows the worst, and each value. */
+const WAITS = [
+  { name: 'stopWaitMs', label: 'longest wait after SIGTERM, ms' },
+  { name: 'stopControlMs', label: 'the same with two ready followers' },
+  { name: 'killWaitMs', label: 'longest wait after SIGKILL, ms' },
+  { name: 'killControlMs', label: 'the same with two ready followers' },
+] as const;
+
 /** The result of one turn. `failed` counts requests. */
 export type Sample = { readonly failed: number } & Partial<
-  Record<(typeof METRICS)[number]['name'], number | undefined>
+  Record<(typeof METRICS | typeof WAITS)[number]['name'], number | undefined>
 >;
 
 /**
@@ -43,6 +51,14 @@ export function formatReport(
       );
       rows.push([`  multiple of ${baselineName}`, ...ratios]);
     }
+  }
+  for (const { name, label } of WAITS) {
+    const columns = samples.map((rounds) => rounds.flatMap((sample) => sample[name] ?? []));
+    rows.push(
+      [label, ...columns.map((values) => formatNumber(quartiles(values).median))],
+      ['  worst', ...columns.map((values) => formatNumber(Math.max(...values)))],
+      ['  each round', ...columns.map((values) => values.map(Math.round).join(' '))],
+    );
   }
   const failures = samples.map((rounds) => rounds.reduce((sum, { failed }) => sum + failed, 0));
   return formatTable([

@@ -1,6 +1,7 @@
 /** The systems that the benchmark compares. Each has three nodes, and serves etcd's API. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import type { Relevo } from '#services/client/index.js';
 import { ClusterProcess, type Cluster } from '#tools/cluster/index.js';
 import { choosePort } from '#tools/cluster/ports.js';
 import { buildCommit } from './builds.js';
@@ -17,13 +18,17 @@ export interface System {
   leader(): Promise<ClusterProcess | null>;
   /** Counts the watch streams at all members. Only etcd has it. */
   watchStreams?(): Promise<number>;
+  /** Connects the library of the commit. This and `indexOf` exist only if the nodes are Relevo's. */
+  connect?(): Promise<Relevo>;
+  /** The index of the node's last such entry. Rejects if the node does not answer. */
+  indexOf?(node: ClusterProcess, index: 'committed' | 'applied'): Promise<number>;
   /** Resolves when all nodes serve. */
   waitUntilReady(): Promise<unknown>;
   stop(): Promise<void>;
 }
 
-/** Starts a system with its data and logs in `directory`. */
-export type StartSystem = (directory: string) => Promise<System>;
+/** Starts a system with its data and logs in `directory`. `defaults` are settings for Relevo's nodes. */
+export type StartSystem = (directory: string, defaults?: Settings) => Promise<System>;
 
 type Settings = Readonly<Record<string, string>>;
 
@@ -44,7 +49,7 @@ export function prepareSystem(name: string, etcd: string): StartSystem {
   const build = buildCommit(revision);
   return name.startsWith(PROXY)
     ? async (directory) => startProxy(build, settings, await startEtcd(etcd, directory))
-    : (directory) => startRelevo(build, settings, directory);
+    : (directory, defaults) => startRelevo(build, { ...defaults, ...settings }, directory);
 }
 
 function parseSetting(text: string): [string, string] {
@@ -74,6 +79,9 @@ async function startRelevo(
       const name = await cluster.leader().catch(() => null);
       return nodes.find((node) => node.name === name) ?? null;
     },
+    connect: () => cluster.connect(),
+    indexOf: ({ name }, index) =>
+      sumOfMetric([cluster.node(name)], `etcd_server_proposals_${index}_total`),
     waitUntilReady: () => cluster.waitUntilReady(),
     stop: () => cluster.stopAll(),
   };

@@ -2,9 +2,13 @@
  * Helps a follower or learner that is far behind to catch up with one snapshot, while clients write. The leader keeps
  * what that follower needs on its disk, and limits new writes to half of the follower's speed, so that the gap closes.
  *
+ * The limit helps behind a link that is about as fast as the clients: without it, the gap there closes late or never.
+ * It helps little if the follower's processor is slow, because it follows what the follower has received, not what it
+ * has applied. In both cases the clients pay for it (docs/decisions.md#a-follower-that-catches-up).
+ *
  * The help has limits. A follower gets no help if it is silent, or if the kept log becomes too large. A follower that
- * is less than half as fast as the clients does not slow the clients down. A limit that only grew with the lag would
- * never close the gap.
+ * receives less than half as fast as the clients write does not slow the clients down. A limit that only grew with the
+ * lag would never close the gap.
  */
 import type { NodeId, PeerProgress, Raft, SnapshotMeta } from '#core/raft/index.js';
 import type { Storage } from '#core/storage/index.js';

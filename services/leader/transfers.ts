@@ -22,7 +22,7 @@ const IDLE_TIMEOUT_MS = 5_000;
 /** Requests get the failure of a transfer for this time. A later request starts a new transfer. */
 const FAILURE_RETENTION_MS = 1_000;
 /**
- * A named target gets this many heartbeats to say that it is ready, because the operator may have seen that before the
+ * A target gets this many heartbeats to say that it is ready, because the operator may have seen that before the
  * leader. Writes continue meanwhile.
  */
 const READY_WITHIN_HEARTBEATS = 5;
@@ -30,13 +30,6 @@ const READY_WITHIN_HEARTBEATS = 5;
 /** The node that should lead next. With null, Raft chooses a voter. */
 type Target = NodeId | null;
 type Phase = 'due' | 'running' | 'paused' | 'failed' | 'target-unready';
-
-const FAILURES = {
-  failed:
-    'did not take over in time; check that it is reachable and up to date, and try again in a few seconds',
-  'target-unready':
-    'is not ready to lead, because it is down, catching up, or has had a problem; try again a few seconds after `relevo cluster` shows it as healthy',
-};
 
 /** All requests for one target share a transfer, because a proxy resends a request that takes long. */
 interface Transfer {
@@ -94,8 +87,7 @@ export class Transfers {
     if (phase === 'paused') return null;
     if (phase === 'failed' || phase === 'target-unready') {
       transfer.expiresAt = Math.min(transfer.expiresAt, now + FAILURE_RETENTION_MS);
-      const target = to === null ? 'another voter' : `node ${to}`;
-      const message = `${this.#dependencies.config.name} is still the leader: ${target} ${FAILURES[phase]}`;
+      const message = `${this.#dependencies.config.name} is still the leader: ${explainFailure(phase, to)}`;
       return refused('not-handed-over', message);
     }
     if (phase === 'due') {
@@ -123,10 +115,21 @@ export class Transfers {
     if (raft.transferTarget !== null) return 'running';
     const attemptsMax = to === null ? ANY_VOTER_ATTEMPTS_MAX : 1;
     if (attempts === attemptsMax) return 'failed';
-    if (to !== null && !raft.readyVoters().includes(to)) {
+    // An unready successor would stop the writes, and then hand the leadership back.
+    if (!raft.readyVoters().some((node) => to === null || node === to)) {
       const waitMs = Math.min(READY_WITHIN_HEARTBEATS * config.heartbeatMs, IDLE_TIMEOUT_MS / 2);
       return now < createdAt + waitMs ? 'paused' : 'target-unready';
     }
     return attempts > 0 && now < this.#retryAt ? 'paused' : 'due';
   }
+}
+
+function explainFailure(phase: 'failed' | 'target-unready', to: Target): string {
+  if (phase === 'failed') {
+    const target = to === null ? 'another voter' : `node ${to}`;
+    return `${target} did not take over in time; check that it is reachable and up to date, and try again in a few seconds`;
+  }
+  const problem =
+    to === null ? 'no other voter is ready to lead' : `node ${to} is not ready to lead`;
+  return `${problem}; a node is ready when \`relevo cluster\` shows it as healthy, unless its disk has just stalled`;
 }

@@ -43,6 +43,21 @@ test('each way in which a node is not healthy has a word, a sentence, and costs 
   }
 });
 
+test.each<[string, Partial<NodeState>, Partial<NodeState>, boolean]>([
+  ['replays its log', {}, {}, true],
+  ['needs a snapshot', {}, { lastIndex: 49 }, false],
+  ['knows no leader yet', {}, { leader: 0 }, false],
+  ['is a learner', {}, { role: NodeRole.NODE_ROLE_LEARNER }, false],
+  ['follows a leader that replays too', { problem: 'behind' }, {}, false],
+])('one node is down, and a follower %s', (_, leader, follower, serves) => {
+  const { health } = evaluateHealth([
+    node(1, 3, { snapshotIndex: 50, ...leader }),
+    node(2, 3, { problem: 'behind', lastIndex: 90, ...follower }),
+    { ...node(3, 3), connected: false },
+  ]);
+  expect(health).toMatchObject({ serves, failuresTolerated: 0 });
+});
+
 test('nodes whose data differs without a majority are an alarm, and still count', () => {
   const differing = [1, 2].map((id) => node(id, 2, { stateDifference: 'its data differs' }));
   const { nodes, health } = evaluateHealth(differing);

@@ -37,7 +37,7 @@ interface Leadership {
   readonly voters: number;
 }
 
-/** Finds the problem of each node, and computes from the healthy voters whether the cluster can accept writes. */
+/** Finds the problem of each node, and computes whether the cluster can accept writes. */
 export function evaluateHealth(reports: readonly ReportedNode[]): EvaluatedCluster {
   const leadership = findLeadership(reports);
   const nodes = reports.map((node): NodeView => {
@@ -48,7 +48,7 @@ export function evaluateHealth(reports: readonly ReportedNode[]): EvaluatedClust
       ...node,
       problem: displayedProblem?.code ?? '',
       problemText: displayedProblem?.message ?? '',
-      // Only a healthy voter counts towards the majority.
+      // Only a healthy voter counts towards the failures that the cluster survives.
       counts: problem === null && node.state?.role !== NodeRole.NODE_ROLE_LEARNER,
     };
   });
@@ -59,14 +59,32 @@ function computeHealth(nodes: readonly NodeView[], leadership: Leadership | null
   const voters = leadership?.voters ?? nodes.length;
   const majority = Math.floor(voters / 2) + 1;
   const votersCounted = Math.min(voters, nodes.filter(({ counts }) => counts).length);
-  const serves = leadership !== null && votersCounted >= majority;
+  const serves =
+    leadership !== null && votersCounted + countAcknowledging(nodes, leadership) >= majority;
   return {
     serves,
     voters,
     votersCounted,
-    failuresTolerated: serves ? votersCounted - majority : 0,
+    failuresTolerated: serves ? Math.max(0, votersCounted - majority) : 0,
     ...(nodes.some((node) => checkStateDifference(node) !== null) && { statesDiffer: true }),
   };
+}
+
+/**
+ * Counts the voters that are behind, but acknowledge the writes of a healthy leader, as during a replay. They keep the
+ * cluster serving, but cannot replace another node. A voter that lacks the leader's snapshot acknowledges nothing.
+ */
+function countAcknowledging(nodes: readonly NodeView[], { leader, term }: Leadership): number {
+  const leaderState = nodes.find(({ state, counts }) => counts && state?.nodeId === leader)?.state;
+  if (leaderState === undefined) return 0;
+  return nodes.filter(
+    ({ problem, state }) =>
+      problem === 'behind' &&
+      state?.role === NodeRole.NODE_ROLE_FOLLOWER &&
+      state.term === term &&
+      state.leader === leader &&
+      state.lastIndex >= leaderState.snapshotIndex,
+  ).length;
 }
 
 export function healthText({

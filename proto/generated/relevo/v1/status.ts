@@ -250,7 +250,7 @@ export interface SimulatedConditions {
 
 /** The health of a cluster. Commands, readiness, metrics, alerts and the dashboard all use this message. */
 export interface ClusterHealth {
-  /** True if there is a leader and a majority of healthy voters, so that writes work. */
+  /** True if writes work: there is a leader, and a majority of the voters is healthy, or acknowledges entries. */
   serves: boolean;
   voters: number;
   /** The number of healthy voters. */

@@ -149,6 +149,8 @@ export const ENGLISH = {
   'stale-read-answered': 'answers {operation} as of entry {index}: the client allows a stale read',
 
   // Catching up.
+  replaying: 'replays its log, and is at entry {index} of {last}; it cannot serve yet',
+  'replay-ended': 'has ended its replay after {seconds} s',
   'follower-behind':
     'has found that #{node} had the log only up to entry {index}: it gets {Entries}',
   'follower-caught-up': 'sees that #{node} has caught up, at entry {index}',

@@ -53,7 +53,7 @@ import { check, checkEqual, sumOf } from '../invariants/checks.js';
 export type PeerProgress = Readonly<
   Pick<
     Progress,
-    'node' | 'matchIndex' | 'nextIndex' | 'state' | 'lastContactAt' | 'gone' | 'sending'
+    'node' | 'matchIndex' | 'nextIndex' | 'state' | 'lastContactAt' | 'gone' | 'ready' | 'sending'
   >
 >;
 

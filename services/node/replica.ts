@@ -757,7 +757,8 @@ export class Replica {
   /** Runs the periodic checks. No acknowledgement and no reply depends on these checks. */
   #checkHealth(): void {
     const { appliedIndex } = this.store;
-    this.#catchUpEvents.tick(this.#health.contact.isConfirmed, appliedIndex, this.#now);
+    const isCurrent = this.#health.contact.isConfirmed && !this.#health.isCatchingUp;
+    this.#catchUpEvents.tick(isCurrent, appliedIndex, this.#now);
     this.#entryEvents.tick(appliedIndex, this.#now);
     this.#health.check(this.storage.oldestRequest, this.#now);
   }

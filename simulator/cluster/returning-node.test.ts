@@ -43,6 +43,8 @@ class Cluster extends World {
     nodes = 3,
     /** The names of the nodes that have won an election, since the last `mark`. */
     readonly winners: string[] = [],
+    /** The codes of the decisions that the nodes have logged since then. */
+    readonly decisions: string[] = [],
     private readonly replies: Reply[] = [],
   ) {
     super(quietPlan(1, { ...SLOW_REPLAY, ...fixed }, nodes), new Trace(null), null, {
@@ -54,6 +56,7 @@ class Cluster extends World {
             : ports.network.reply(connection, batch);
         const report: typeof ports.report = (event) => {
           if (event.type === 'role' && event.role === 'leader') winners.push(config.name);
+          if (event.type === 'decision') decisions.push(event.phrase.code);
           ports.report(event);
         };
         return new Replica(config, from, { ...ports, network, report });
@@ -87,6 +90,7 @@ class Cluster extends World {
 
   mark(): void {
     this.winners.length = 0;
+    this.decisions.length = 0;
     this.markedAt = this.now;
   }
 
@@ -193,6 +197,37 @@ describe.each([1, 2] as const)('while follower %i replays its log', (position) =
     cluster.until(() => cluster.winners.length > 0);
     expect([cluster.winners, isReplaying(returned)]).toEqual([[ready.name], true]);
   });
+});
+
+test('while both followers replay, a transfer is refused, but a stopping leader still hands over', () => {
+  const cluster = new Cluster();
+  const [leader, ...followers] = cluster.byRole;
+  for (const node of followers) cluster.restart(node);
+  cluster.mark();
+  expect(cluster.transfer(0)?.message).toContain('no other voter is ready to lead');
+  expect(cluster.longestWaitMs).toBeLessThan(50);
+
+  leader.requestStop();
+  cluster.pass(100);
+  expect([cluster.winners.length, ...followers.map(isReplaying)]).toEqual([1, true, true]);
+});
+
+test('the logs tell of a long replay, and say only after it that the node has caught up', () => {
+  const cluster = new Cluster();
+  const [, returned] = cluster.byRole;
+  returned.kill();
+  cluster.pass(1_000);
+  cluster.mark();
+  cluster.restart(returned);
+  cluster.until(() => !isReplaying(returned));
+  expect(cluster.decisions.filter((code) => /replaying|caught-up/.test(code))).toEqual([
+    'replaying',
+  ]);
+
+  cluster.pass(2_000);
+  expect(cluster.decisions).toEqual(
+    expect.arrayContaining(['replay-ended', 'caught-up', 'follower-caught-up']),
+  );
 });
 
 test('a leader with a sick disk does not get the leadership back from a replaying node', () => {

@@ -52,6 +52,14 @@ export const REQUEST_EVENT_TEXTS = {
   ],
 
   // Catching up.
+  replaying: [
+    'vuelve a aplicar su registro, y va por la entrada {index} de {last}; aún no puede atender',
+    'rejoue son journal, et en est à l’entrée {index} sur {last} ; il ne peut pas encore servir',
+  ],
+  'replay-ended': [
+    'ha terminado de aplicar su registro tras {seconds} s',
+    'a fini de rejouer son journal après {seconds} s',
+  ],
   'follower-behind': [
     'ha visto que #{node} solo tenía el registro hasta la entrada {index}: recibe {Entries}',
     'a constaté que #{node} n’avait le journal que jusqu’à l’entrée {index} : il reçoit {Entries}',

@@ -1,6 +1,7 @@
 /**
  * Reports that a follower lacks committed entries, and that it has caught up, on the leader and on that follower. Raft
  * has no state for catching up: Raft replicates old entries like new entries. So this class observes the indexes.
+ * It also reports a long replay, during which the node would otherwise be silent.
  */
 import { phrase, type Phrase } from '#core/events/phrase.js';
 import type { Message, NodeId, Raft } from '#core/raft/index.js';
@@ -11,6 +12,8 @@ import type { Ports } from '../ports.js';
  * committed this long ago.
  */
 const BEHIND_MS = 1_000;
+/** A shorter replay needs no line in the log. */
+const LONG_REPLAY_MS = 1_000;
 
 export class CatchUpEvents {
   readonly #raft: Raft;
@@ -26,10 +29,13 @@ export class CatchUpEvents {
   readonly #targets = new Map<NodeId, number>();
   /** Follower: the first entry that it lacked, or null if it is not catching up. */
   #firstMissing: number | null = null;
+  /** The replay of the log after the start, or null when it has ended. `beganAt` is set by the first `tick`. */
+  #replay: { readonly last: number; beganAt?: number; isReported: boolean } | null;
 
   constructor(raft: Raft, ports: Pick<Ports, 'report'>) {
     this.#raft = raft;
     this.#ports = ports;
+    this.#replay = { last: raft.commitIndex, isReported: false };
   }
 
   onGreeting(peer: NodeId): void {
@@ -75,12 +81,10 @@ export class CatchUpEvents {
     this.#report(phrase('catching-up', { first, leader }));
   }
 
-  /**
-   * Call it at each health check. `isCurrent` is true if this node has applied all entries that the leader had
-   * committed when this node asked for the commit index.
-   */
+  /** Call it at each health check. `isCurrent` is true if this node has caught up with a confirmed leader. */
   tick(isCurrent: boolean, appliedIndex: number, now: number): void {
     const raft = this.#raft;
+    this.#observeReplay(appliedIndex, now);
     if (now >= this.#commits.at + BEHIND_MS)
       this.#commits = { older: this.#commits.newer, newer: raft.commitIndex, at: now };
     if (this.#firstMissing !== null && isCurrent && appliedIndex >= this.#firstMissing) {
@@ -88,11 +92,29 @@ export class CatchUpEvents {
       this.#firstMissing = null;
     }
     if (this.#targets.size === 0) return;
-    for (const { node, matchIndex: index } of raft.progress()) {
-      if (index < Math.max(this.#targets.get(node) ?? Infinity, this.#commits.newer)) continue;
+    for (const { node, matchIndex: index, ready } of raft.progress()) {
+      // A follower has the entries long before it has applied them.
+      if (!ready || index < Math.max(this.#targets.get(node) ?? Infinity, this.#commits.newer))
+        continue;
       this.#targets.delete(node);
       this.#returned.delete(node);
       this.#report(phrase('follower-caught-up', { node, index }));
+    }
+  }
+
+  #observeReplay(index: number, now: number): void {
+    const replay = this.#replay;
+    if (replay === null) return;
+    const { last, isReported } = replay;
+    const elapsedMs = now - (replay.beganAt ??= now);
+
+    if (index >= last) {
+      this.#replay = null;
+      if (isReported)
+        this.#report(phrase('replay-ended', { seconds: Math.round(elapsedMs / 1_000) }));
+    } else if (!isReported && elapsedMs >= LONG_REPLAY_MS) {
+      replay.isReported = true;
+      this.#report(phrase('replaying', { index, last }));
     }
   }
 

@@ -645,7 +645,7 @@ export class Replica {
     if (hasEntries) this.#applyCommitted();
     const durable = this.#health.failure === null ? this.#acknowledgements.takeDelayed() : null;
     if (durable !== null) this.#onLogDurable(durable);
-    this.#handover.checkReplay(now);
+    this.#handover.checkReplay(this.caughtUp, now);
 
     // These steps and the reads wait for applied entries.
     if (writes.memberChanges.size > 0) this.#memberChanges.advance(this.caughtUp, now);

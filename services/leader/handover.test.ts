@@ -1,0 +1,29 @@
+import { Handover } from './handover.js';
+
+function handsOver({
+  caughtUp = false,
+  hasEntries = true,
+  failure = null as object | null,
+}): boolean {
+  let attempts = 0;
+  const dependencies = {
+    raft: { readyVoters: () => [2] },
+    health: { isCatchingUp: true, failure },
+    applier: { hasEntries },
+    transfers: { transferTo: () => ++attempts },
+  };
+  new Handover(dependencies as never).checkReplay(caughtUp, 0);
+  return attempts > 0;
+}
+
+test('a leader that catches up hands over to a ready voter', () => {
+  expect(handsOver({})).toBe(true);
+});
+
+test.each([
+  ['has applied the entries of earlier terms in this event', { caughtUp: true }],
+  ['only waits for its first commit', { hasEntries: false }],
+  ['has failed, and must not step Raft', { failure: {} }],
+])('it starts no transfer if it %s', (_, facts) => {
+  expect(handsOver(facts)).toBe(false);
+});

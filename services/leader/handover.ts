@@ -4,7 +4,7 @@
  */
 import { phrase } from '#core/events/phrase.js';
 import type { Raft, RaftEvent } from '#core/raft/index.js';
-import type { NodeHealth } from '#services/node/health/node-health.js';
+import type { Failure } from '#services/node/health/problems.js';
 import type { Ports } from '#services/node/ports.js';
 import type { Transfers } from './transfers.js';
 import type { Writes } from './writes.js';
@@ -13,7 +13,11 @@ interface HandoverDependencies {
   readonly ports: Pick<Ports, 'report'>;
   readonly raft: Raft;
   readonly stepRaft: (event: RaftEvent) => void;
-  readonly health: Pick<NodeHealth, 'disk' | 'failure' | 'isCatchingUp'>;
+  readonly health: {
+    readonly disk: { readonly isStalled: boolean; readonly isSlowest: boolean };
+    readonly failure: Failure | null;
+    readonly isCatchingUp: boolean;
+  };
   readonly applier: { readonly hasEntries: boolean };
   readonly writes: Pick<Writes, 'proposals'>;
   readonly transfers: Transfers;

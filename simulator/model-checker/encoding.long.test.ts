@@ -19,6 +19,8 @@ const NOT_HASHED = [
   'core.leadership.peers.#.lastContactAt',
   'core.readIndexRequests.sentAt',
   'core.readIndexRequests.silentSince',
+  // It only chooses the target of a transfer, and small worlds have no transfers.
+  'core.leadership.peers.#.ready',
   // Follows from the position.
   'core.log.entries.#.index',
   'disk.entries.#.index',
@@ -80,7 +82,7 @@ function isNoticed(node: unknown, hash: string): boolean {
   }
 }
 
-test('every field of a node is hashed, except times and derived fields', () => {
+test('every field of a node is hashed, except times, derived fields and those for transfers', () => {
   const tried = new Set<string>();
   const missed = new Set<string>();
   for (const steps of stepsOfSample()) {

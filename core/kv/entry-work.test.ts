@@ -119,6 +119,7 @@ const WORST: Record<
   'expire-session': [{ kind: 'expire-session', session: SESSION, lastActivity: 999 }],
   'expire-lease': [{ kind: 'expire-lease', lease: LEASE, granted: 1 }],
   'expire-keys': [{ kind: 'expire-keys', timeMs: 1, keysMax: 1_000, bytesMax: 1e6 }],
+  'expire-key': [{ kind: 'expire-key', key: 'k', timeMs: 1 }],
   login: [{ kind: 'login', user: 'ada', digest: 'd', checkedAt: 999 }],
   'expire-login': [{ kind: 'expire-login', login: 1 }],
   member: [{ ...MEMBER, capacity: 1 }],

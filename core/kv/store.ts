@@ -22,6 +22,7 @@ import { productionRules, type StateRules } from './rules.js';
 import { SessionTable } from './sessions/session-table.js';
 import { countFillingLeases, estimateMemory, type State, createEmptyContents } from './state.js';
 import type {
+  ByteString,
   LeaseId,
   LeaseView,
   Operation,
@@ -44,7 +45,7 @@ import {
 } from './sessions/deduplication.js';
 import { History } from './history.js';
 import { applyBookkeeping, expireLease } from './commands/bookkeeping.js';
-import { countDueBatches, expireKeys } from './commands/expire-keys.js';
+import { countDueBatches, expireKey, expireKeys, isKeyDue } from './commands/expire-keys.js';
 import { executeRead, countComparedKeys, countVisitedKeys } from './reads.js';
 import type { NodeContext } from './operations/definition.js';
 import { LeaseTable, type LeasePosition } from './lease-table.js';
@@ -263,6 +264,8 @@ export class Store {
         return this.#beginSlices(index, command, units, expireLease(state, command));
       case 'expire-keys':
         return this.#beginSlices(index, command, units, expireKeys(state, command));
+      case 'expire-key':
+        return this.#beginSlices(index, command, units, expireKey(state, command));
       default:
         this.#appliedIndex = index;
         return applyBookkeeping(state, command, index);
@@ -473,6 +476,11 @@ export class Store {
   /** Returns how often the command must be applied to delete all due keys, but at most `batchesMax`. */
   countDueBatches(command: ExpireKeys, batchesMax: number): number {
     return countDueBatches(this.#state, command, batchesMax);
+  }
+
+  /** Whether the key exists, and its time to live has ended at `timeMs`, in ms since 1970. */
+  isKeyDue(key: ByteString, timeMs: number): boolean {
+    return isKeyDue(this.#state, key, timeMs);
   }
 
   /** See `countFillingLeases`. */

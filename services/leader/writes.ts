@@ -153,7 +153,22 @@ export class Writes {
     if (this.#mustWait(request, context)) {
       this.#counters.writesThrottled += 1;
       this.#postpone(origin, request, now);
-    } else this.proposals.add(write, origin, request.caller?.address);
+      return;
+    }
+
+    this.#expireKeyFirst(write, context);
+    this.proposals.add(write, origin, request.caller?.address);
+  }
+
+  /**
+   * A `Modify` treats a due key as missing. So that key is deleted first, or watchers would miss its expiry, and its
+   * version would count on. A leader that has not caught up does not know which keys are due.
+   */
+  #expireKeyFirst({ operation, timeMs }: Write, { store, caughtUp }: RequestContext): void {
+    if (operation.kind !== 'modify' || timeMs === undefined) return;
+    const { key } = operation;
+    if (!caughtUp || store.isKeyDue(key, timeMs))
+      this.proposals.addOwnCommand({ kind: 'expire-key', key, timeMs });
   }
 
   /**

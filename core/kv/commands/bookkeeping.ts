@@ -3,7 +3,7 @@
  * logins, expired leases, members, epochs (periods of one leader) and the version of the data format. `Store` calls
  * these functions for committed entries.
  */
-import type { Command, ExpireKeys, Write, Applied } from './command.js';
+import type { Command, ExpireKey, ExpireKeys, Write, Applied } from './command.js';
 import { type State, countFillingLeases, getMemoryUsage } from '../state.js';
 import { noSpace, storeIdChanged } from '../refusal.js';
 import { deriveId, revisionAfterRestore, withEpoch } from '../epoch.js';
@@ -18,7 +18,7 @@ const DONE = { kind: 'done' } as const;
 /** Applies the command of the log entry `index`. These commands are short, so they never pause. */
 export function applyBookkeeping(
   state: State,
-  command: Exclude<Command, Write | LeaseExpiry | ExpireKeys>,
+  command: Exclude<Command, Write | LeaseExpiry | ExpireKeys | ExpireKey>,
   index: number,
 ): Applied {
   const { keyspace, sessions, auth, epochs, rules } = state;

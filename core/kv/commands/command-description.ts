@@ -4,6 +4,7 @@
  */
 import type { Command } from './command.js';
 import { writeDefinition } from '../operations/index.js';
+import { describeKeys } from '../text/descriptions.js';
 import { formatTime } from '../text/time.js';
 
 /** Returns one line. Keys and values are escaped as in keys.txt. The caller must escape names before it prints them. */
@@ -24,6 +25,8 @@ export function describeCommand(command: Command): string {
       return `expire lease ${command.lease}`;
     case 'expire-keys':
       return `expire keys that are due at ${formatTime(command.timeMs)}`;
+    case 'expire-key':
+      return `expire ${describeKeys({ key: command.key, end: null })} if it is due at ${formatTime(command.timeMs)}`;
     case 'login':
       return `log in ${command.user}`;
     case 'expire-login':

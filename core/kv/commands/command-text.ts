@@ -55,6 +55,7 @@ export const BOOKKEEPING_CODECS = {
     keysMax: positive('max-keys'),
     bytesMax: positive('max-bytes'),
   }),
+  'expire-key': defineCodec('expire-key', { key: fields.bytes('key'), timeMs: timeField('time') }),
   login: defineCodec('login', {
     user: requiredString('user'),
     digest: requiredString('digest'),

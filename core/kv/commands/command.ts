@@ -4,7 +4,7 @@
  */
 import type { Member } from '../members.js';
 import type { WriteOperation, WriteResult } from '../operations/index.js';
-import type { LeaseId, LogIn, Refused } from '../types.js';
+import type { ByteString, LeaseId, LogIn, Refused } from '../types.js';
 
 /** A write with this session id is not deduplicated. Its sequence numbers are 0. */
 export const NO_SESSION = 0;
@@ -43,6 +43,8 @@ export type Command =
       readonly keysMax: number;
       readonly bytesMax: number;
     }
+  /** Deletes this key if its deadline is not after `timeMs`. It precedes a `Modify` of the key (`expire-keys.ts`). */
+  | { readonly kind: 'expire-key'; readonly key: ByteString; readonly timeMs: number }
   | LogIn
   /** Ends the login that began with the entry whose index is `login`. */
   | { readonly kind: 'expire-login'; readonly login: number }
@@ -72,3 +74,4 @@ export type Applied =
 
 export type Write = Extract<Command, { kind: 'write' }>;
 export type ExpireKeys = Extract<Command, { kind: 'expire-keys' }>;
+export type ExpireKey = Extract<Command, { kind: 'expire-key' }>;

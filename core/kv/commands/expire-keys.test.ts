@@ -66,6 +66,24 @@ const parse = (method: Method, request: object) =>
     txnOperationsMax: 9,
   });
 
+test('`expire-key` deletes only its own key, only if that is due, and in a revision of its own', () => {
+  for (const key of ['a', 'b']) modify(key, { value: 'v', ttlMs: 100 });
+  write(put('forever', 'v'));
+  const { revision } = driver.store;
+  const expire = (key: string, at: number) =>
+    driver.apply({ kind: 'expire-key', key, timeMs: START_MS + at });
+
+  for (const key of ['a', 'forever', 'missing']) expire(key, key === 'a' ? 99 : 100);
+  expect(driver.store.revision).toBe(revision);
+
+  expire('a', 100);
+  expect(Object.keys(deadlines())).toEqual(['b', 'forever']);
+  modify('a', { add: 1 }, 100);
+  expect((driver.store.read(range('a')) as RangeResult).pairs).toMatchObject([
+    { value: '1', version: 1, createRevision: revision + 2 },
+  ]);
+});
+
 test('the store agrees with a map of deadlines, whatever the clock does', () => {
   // Each step changes many keys, so that the index has several leaves. Long keys get truncated separators.
   const step = fc.record({

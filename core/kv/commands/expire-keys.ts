@@ -1,6 +1,9 @@
 /**
- * The command that deletes the keys whose time to live has ended. It has the leader's time, but no keys. Each node
- * selects them when it applies the command, so a key that was renewed meanwhile stays. The state reads no clock.
+ * The commands that delete the keys whose time to live has ended. They have the leader's time, because the state reads
+ * no clock. Each node decides what is due when it applies the command, so a key that was renewed meanwhile stays.
+ *
+ * `expire-keys` deletes a batch of the oldest due keys. `expire-key` deletes one named key, which a `Modify` is about
+ * to write. That deletion needs an entry of its own, because a revision changes a key only once.
  */
 import { deadlineOf } from '../../api/reserved.js';
 import { bytesOfPair, type StoredPair } from '../data/stored-pair.js';
@@ -8,7 +11,7 @@ import { Execution } from '../execution.js';
 import type { State } from '../state.js';
 import type { ByteString } from '../types.js';
 import { unitsOf, type Steps } from '../work.js';
-import type { Applied, ExpireKeys } from './command.js';
+import type { Applied, ExpireKey, ExpireKeys } from './command.js';
 
 /** The work of removing a key from the indexes, beyond what its deletion counts. */
 const UNITS_PER_KEY = 4;
@@ -26,6 +29,22 @@ export function* expireKeys(state: State, command: ExpireKeys): Steps<Applied> {
   yield* execution.deleteKeys(keys.sort());
   execution.end();
   return { kind: 'done' };
+}
+
+/** Deletes the key in a revision of its own if it is due, and otherwise changes nothing. */
+export function* expireKey(state: State, { key, timeMs }: ExpireKey): Steps<Applied> {
+  state.keyspace.counter.total += 1 + unitsOf(key.length);
+  if (!isKeyDue(state, key, timeMs)) return { kind: 'done' };
+  const execution = new Execution(state);
+  yield* execution.deleteKeys([key]);
+  execution.end();
+  return { kind: 'done' };
+}
+
+/** Whether the key exists, and its deadline is not after `timeMs`. */
+export function isKeyDue({ keyspace, rules }: State, key: ByteString, timeMs: number): boolean {
+  const pair = keyspace.get(key);
+  return pair !== undefined && rules.isDue(deadlineOf(pair.lease), timeMs);
 }
 
 /** Returns how often the command must be applied to delete all due keys, but at most `batchesMax`. */

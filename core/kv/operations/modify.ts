@@ -5,7 +5,8 @@
  *
  * The key's deadline is the time of the entry plus the time to live. See docs/decisions.md#counters-and-times-to-live.
  * A due key may wait for its deletion, above all after a stop of the cluster. This write must not revive it,
- * so its own key counts as missing if it is due at the time of the entry.
+ * so its own key counts as missing if it is due at the time of the entry. The leader usually deletes such a key in the
+ * entry before (`expire-key`). It cannot if the key's put was not applied yet when the leader proposed this write.
  */
 import type { ModifyRequest } from '#proto/generated/messages.js';
 import { deadlineOf, encodeDeadline } from '../../api/reserved.js';

@@ -123,6 +123,7 @@ export class ModelStore {
         return { kind: 'done' };
       // Deadlines have their own model, in commands/expire-keys.test.ts.
       case 'expire-keys':
+      case 'expire-key':
         return { kind: 'done' };
       case 'write':
         return this.#write(command);

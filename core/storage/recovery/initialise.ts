@@ -34,7 +34,7 @@ log/            the Raft log. The name of a file is the index of its first entry
   {"index":       an entry. The field after "term" says what kind it is:
                     keys       "put": "modify": "delete": "txn": "range": "compact":
                     leaders    "no-op": "begin-epoch":   a new leader commits these, and says who it is
-                    leases     "grant": "revoke": "expire-lease": "expire-keys":
+                    leases     "grant": "revoke": "expire-lease": "expire-keys": "expire-key":
                     sessions   "open-session": "close-session": "expire-session":   they make retries safe
                     users      "auth": "login": "expire-login":
                     cluster    "snapshot": "membership": "member": "change-member": "format": "alarm":

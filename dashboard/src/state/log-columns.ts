@@ -17,6 +17,7 @@ const HOUSEKEEPING = new Set([
   'expire-session',
   'expire-lease',
   'expire-keys',
+  'expire-key',
   'compact',
   'member',
   'begin-epoch',

@@ -1,11 +1,12 @@
 /**
  * A key's deadline is the wall clock of the leader that wrote it, plus its time to live. The key does not end before
- * that time by the clock of the leader that ends it, and it ends soon after. No `Modify` builds on a due key.
+ * that time by the clock of the leader that ends it, and it ends soon after. No `Modify` builds on a due key, or
+ * hides its expiry from watchers.
  * The check reads the clocks of the hosts, and does not trust the times in the entries.
  */
 import { deadlineOf, isDeadline } from '#core/api/reserved.js';
 import { decodeCommand, NO_LEASE, startOf, type HistoryChange } from '#core/kv/index.js';
-import type { Entry } from '#core/raft/index.js';
+import type { Entry, LogPosition } from '#core/raft/index.js';
 import type { ReferenceStore } from '../oracle/index.js';
 import type { Replica } from '../state-machines.js';
 import { PropertyBroken } from './broken.js';
@@ -26,6 +27,10 @@ interface Leader {
    * throttle gets its time in one event, and is appended in the next one.
    */
   readonly madeAt: Map<number, readonly number[]>;
+  /** The applied index after the last two events, the older first. */
+  lastApplied: readonly [number, number];
+  /** For each entry that is not committed yet, the index that this leader had certainly applied when it made it. */
+  readonly appliedAt: Map<number, number>;
   round: { readonly endsAt: number; readonly index: number; earliestClockMs: number };
   /** For each due key, the number of whole rounds in which it was due. */
   roundsDue: ReadonlyMap<string, number>;
@@ -34,6 +39,8 @@ interface Leader {
 export class KeyDeadlines {
   readonly #leadersByTerm = new Map<number, Leader>();
   readonly #deadlines = new Map<string, number>();
+  /** The entry that last wrote each key with a deadline. */
+  readonly #writtenBy = new Map<string, LogPosition>();
   #revision = 1;
 
   constructor(private readonly reference: ReferenceStore) {}
@@ -50,11 +57,22 @@ export class KeyDeadlines {
     const round = { endsAt: now + ROUND_MS, index: lastIndex, earliestClockMs: clockMs };
     let leader = this.#leadersByTerm.get(term);
     if (leader === undefined) {
-      leader = { lastIndex, lastClockMs: clockMs, madeAt: new Map(), round, roundsDue: new Map() };
+      leader = {
+        lastIndex,
+        lastClockMs: clockMs,
+        madeAt: new Map(),
+        lastApplied: [0, 0],
+        appliedAt: new Map(),
+        round,
+        roundsDue: new Map(),
+      };
       this.#leadersByTerm.set(term, leader);
     }
-    while (leader.lastIndex < lastIndex)
+    while (leader.lastIndex < lastIndex) {
       leader.madeAt.set(++leader.lastIndex, [clockMs, leader.lastClockMs]);
+      leader.appliedAt.set(leader.lastIndex, leader.lastApplied[0]);
+    }
+    leader.lastApplied = [leader.lastApplied[1], store.appliedIndex];
     leader.lastClockMs = clockMs;
     const mayPropose = failure === null && raft.transferTarget === null;
     leader.round.earliestClockMs = mayPropose ? Math.min(leader.round.earliestClockMs, clockMs) : 0;
@@ -79,22 +97,42 @@ export class KeyDeadlines {
 
   /** Call it after the reference store has applied the entry. */
   committed({ term, index, body }: Entry): void {
-    const madeAt = this.#leadersByTerm.get(term)?.madeAt;
-    const clocksMs = madeAt?.get(index);
-    madeAt?.delete(index);
+    const leader = this.#leadersByTerm.get(term);
+    const clocksMs = leader?.madeAt.get(index);
+    const appliedIndex = leader?.appliedAt.get(index) ?? 0;
+    leader?.madeAt.delete(index);
+    leader?.appliedAt.delete(index);
     const { revision } = this.reference;
     if (revision === this.#revision || body.kind !== 'command') return;
     this.#revision = revision;
     for (const change of this.reference.changes(startOf(revision), revision)) {
       const { key, lease } = change.pair;
-      if (clocksMs !== undefined && /^"(modify|expire-keys)"/.test(body.text)) {
+      if (clocksMs !== undefined && /^"(modify|expire-keys?)"/.test(body.text)) {
         const [problem, ...others] = clocksMs.map((ms) => findProblem(change, body.text, ms));
         if (problem && !others.includes(null)) broken(problem);
       }
-      if (isDeadline(lease)) this.#deadlines.set(key, deadlineOf(lease));
-      else this.#deadlines.delete(key);
+      // The one exception: this leader had not yet applied its own entry that wrote the key.
+      const written = this.#writtenBy.get(key);
+      const couldKnow = written && (written.term < term || written.index <= appliedIndex);
+      if (couldKnow === true && hidesExpiry(change, body.text))
+        broken(`${key} has expired without a deletion`);
+
+      if (isDeadline(lease)) {
+        this.#deadlines.set(key, deadlineOf(lease));
+        this.#writtenBy.set(key, { index, term });
+      } else {
+        this.#deadlines.delete(key);
+        this.#writtenBy.delete(key);
+      }
     }
   }
+}
+
+/** Whether a `Modify` has overwritten a key that was due at the time of its entry. */
+function hidesExpiry({ pair, previous }: HistoryChange, text: string): boolean {
+  const command = decodeCommand(text);
+  if (command.kind !== 'write' || command.operation.kind !== 'modify') return false;
+  return pair.version > 0 && deadlineOf(previous?.lease ?? NO_LEASE) <= (command.timeMs ?? 0);
 }
 
 function findProblem(

@@ -25,6 +25,10 @@ test.each([
   ],
   ['"grant":{"ttl":30}', 'grant a lease for 30 s'],
   ['"revoke":{"lease":9}', 'revoke lease 9'],
+  [
+    '"expire-key":{"key":"a","time":"2027-01-15T08:00:00.000Z"}',
+    'expire a if it is due at 2027-01-15T08:00:00.000Z',
+  ],
   ['"expire-lease":{"lease":9,"granted":9}', 'expire lease 9'],
   ['"compact":{"revision":4}', 'compact the history before revision 4'],
   ['"open-session":{"session":77,"owner":"proxy"}', 'open a session for proxy'],

@@ -1,5 +1,4 @@
-/** Namespaces, JSON values, and how results are printed. */
-import { inspect } from 'node:util';
+/** Namespaces, JSON values, and the JSON of results. */
 import { MemoryNode } from '../cli/testing/memory-node.js';
 import { Relevo, type Change, type Keys, type KeySelector, type Pair } from '../index.js';
 
@@ -94,7 +93,7 @@ test('a range can be sorted', async () => {
   expect(keysOf(pairs)).toEqual(['a', 'c', 'b']);
 });
 
-test('pairs and events are printed as text, or in base64', async () => {
+test('pairs and events convert to JSON as text, or in base64', async () => {
   const { lease } = await relevo.lease.grant(60, { lease: 2n ** 60n });
   await relevo.put('a', new Uint8Array([255]), { lease });
   const { revision } = await relevo.delete('a');
@@ -104,7 +103,6 @@ test('pairs and events are printed as text, or in base64', async () => {
     key: 'a',
     previous: { key: 'a', value64: '/w==', version: 1, lease: '1152921504606846976' },
   });
-  expect(inspect(change)).toMatch(/key: 'a',[^]*value64: '\/w=='/);
 });
 
 test.each<[() => Promise<unknown>, string]>([

@@ -31,7 +31,7 @@ const deletion = (key: string, isPartial: boolean): Changes => ({
 
 test('is complete at once, and reports a transaction as one change', async () => {
   const mirror = await relevo.namespace('ap').mirror('p/');
-  expect(inspect(mirror)).toBe("{ a: '1', b: '1', c: '1' }");
+  expect(inspect(mirror)).toBe("Mirror { 'a' => '1', 'b' => '1', 'c' => '1' }");
   const changed = once(mirror, 'change');
   const { revision } = await relevo.txn({
     success: [

@@ -4,11 +4,13 @@
  */
 import { EventEmitter } from 'node:events';
 import { performance } from 'node:perf_hooks';
+import { inspect, type InspectOptions } from 'node:util';
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { Freshness } from '../session/freshness.js';
 import { RelevoError } from './error.js';
 import { toDeleteChange, toPutChange } from './pairs.js';
 import type { CallOptions, Change, Data, Keys, Pair, RangeResult } from './types.js';
+import { decodeUtf8 } from './utf8.js';
 
 /** The pause before the keys are read again is random, because a restore ends the watches of all programs at once. */
 const REREAD_PAUSE_MS_MAX = 500;
@@ -95,14 +97,19 @@ export class Mirror extends EventEmitter<{
     return [...this.#pairs.values()].sort((a, b) => a.key.compare(b.key));
   }
 
-  /** Returns all keys and values as text. `console.log` shows the same. */
+  /** Returns all keys and values as text, in a plain object. */
   toJSON(): Record<string, string> {
     return Object.fromEntries(this.pairs().map((pair) => [pair.keyText, pair.text]));
   }
 
-  /** @internal */
-  [Symbol.for('nodejs.util.inspect.custom')](): object {
-    return this.toJSON();
+  /**
+   * Prints like a Map, because a program reads it with `get`. A plain object would suggest `mirror.port`.
+   *
+   * @internal
+   */
+  [inspect.custom](_depth: number, options: InspectOptions): string {
+    const entries = this.pairs().map(({ key, text }) => [decodeUtf8(key) ?? key, text] as const);
+    return inspect(new Map(entries), options).replace(/^Map\(\d+\)/, 'Mirror');
   }
 
   /** Stops following the store. So do the option `signal`, and the client's `close`. */

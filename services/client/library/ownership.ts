@@ -359,7 +359,8 @@ class Candidate implements Ownership {
   }
 
   [inspect.custom](): object {
-    return this.toJSON();
+    const { key, revision, lease, signal } = this;
+    return { key, revision, lease, signal };
   }
 
   /**

@@ -1,10 +1,18 @@
-/** Implements `Pair` and `Change` of `types.ts`. They are classes, so that they print and convert to JSON as text. */
+/**
+ * Implements `Pair` and `Change` of `types.ts`. They are classes, so that they print and convert to JSON as text.
+ * They do not print their JSON: it has `value: 'on'`, so a reader would write `pair.value === 'on'`, which is false.
+ */
+import { isUtf8 } from 'node:buffer';
 import { deadlineOf, isDeadline } from '#core/api/reserved.js';
 import type { KeyValue } from '#proto/generated/messages.js';
 import type { Change, LeaseId, Pair } from './types.js';
 import { bytesJson, describeKey, UTF8 } from './utf8.js';
 
 const INSPECT = Symbol.for('nodejs.util.inspect.custom');
+
+/** Text would lose bytes that are not UTF-8, so these print as the field that has the bytes. */
+const printedKey = (key: Buffer) => (isUtf8(key) ? { keyText: key.toString() } : { key });
+const printedValue = (value: Buffer) => (isUtf8(value) ? { text: value.toString() } : { value });
 
 /** A pair owns copies of its bytes, so that the message that contained them can be freed. */
 class DecodedPair implements Pair {
@@ -58,7 +66,16 @@ class DecodedPair implements Pair {
   }
 
   [INSPECT](): object {
-    return this.toJSON();
+    const { key, value, createRevision, modRevision, version, lease, expiresAt } = this;
+    return {
+      ...printedKey(key),
+      ...printedValue(value),
+      createRevision,
+      modRevision,
+      version,
+      lease,
+      ...(expiresAt && { expiresAt }),
+    };
   }
 }
 
@@ -84,7 +101,8 @@ class KeyChange<Kind extends Change['kind']> {
   }
 
   [INSPECT](): object {
-    return this.toJSON();
+    const { kind, key, revision, previous } = this;
+    return { kind, ...printedKey(key), revision, previous };
   }
 }
 
@@ -102,6 +120,13 @@ class PutChange extends KeyChange<'put'> {
 
   override toJSON(): object {
     return { ...super.toJSON(), pair: this.pair };
+  }
+
+  override [INSPECT](): object {
+    const { kind, key, revision, previous, pair } = this;
+    // A change has no field `value`. Only its pair shows a binary value.
+    const text = isUtf8(pair.value) && { text: pair.text };
+    return { kind, ...printedKey(key), ...text, revision, previous, pair };
   }
 }
 

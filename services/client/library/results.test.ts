@@ -27,7 +27,7 @@ test.each(['', 'shop/'])('pairs and changes in the namespace %j', async (prefix)
     { kind: 'put', key: 'name', revision, pair: { value: 'bób' } },
     { kind: 'delete', key: 'name', revision: revision + 1 },
   ]);
-  expect(inspect(changes)).toContain("value: 'bób'");
+  expect(inspect(changes)).toContain("text: 'bób'");
 });
 
 test('JSON has a lease id of 64 bits as text', async () => {

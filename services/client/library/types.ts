@@ -286,8 +286,11 @@ export interface RangePart {
 }
 
 /**
- * A key-value pair at one revision. `console.log` and `JSON.stringify` show `key` and `value` as text. Bytes that are
- * not UTF-8 are shown in base64, as `key64` and `value64`.
+ * A key-value pair at one revision. `key` and `value` are bytes, so compare `keyText` and `text` with a string.
+ * `console.log` shows these two, or the bytes if they are not UTF-8.
+ *
+ * `JSON.stringify` writes `key` and `value` as text. It writes bytes that are not UTF-8 in base64, as `key64` and
+ * `value64`.
  */
 export interface Pair {
   readonly key: Buffer;

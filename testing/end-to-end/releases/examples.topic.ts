@@ -137,7 +137,9 @@ describe('the examples', () => {
     await program.prints('blue');
     await relevo.delete('config/colour');
     await program.prints('{}');
-    expect(program.output()).toBe("{ colour: 'red' }\n{ colour: 'blue' }\n{}\n");
+    expect(program.output()).toBe(
+      "Mirror { 'colour' => 'red' }\nMirror { 'colour' => 'blue' }\nMirror {}\n",
+    );
   });
 
   test('both examples say why they wait, and begin when the cluster answers', async () => {

@@ -152,7 +152,7 @@ async function sendKeyRequest(
       return { ok: true, revision, servedBy: nameOf(servedBy), value: pair?.text ?? null };
     }
     case 'delete': {
-      const { revision, servedBy, deleted } = await relevo.delete(key, { once: action.once });
+      const { revision, servedBy, deleted } = await relevo.delete({ key }, { once: action.once });
       return { ok: true, revision, servedBy: nameOf(servedBy), succeeded: deleted > 0 };
     }
   }

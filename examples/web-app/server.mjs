@@ -28,7 +28,7 @@ class SessionStore extends session.Store {
   set = callbackify((id, data) => sessions.putJson(id, data, { ttl: SESSION_SECONDS }));
   // This does not bring back a session that another request has just destroyed.
   touch = callbackify((id, _data) => sessions.expire(id, SESSION_SECONDS));
-  destroy = callbackify((id) => sessions.delete(id));
+  destroy = callbackify((id) => sessions.delete({ key: id }));
 }
 
 // The first hit starts the window. A failover neither loses a hit nor counts it twice.
@@ -39,7 +39,7 @@ const limiter = rateLimit({
   store: {
     increment: async (key) => ({ totalHits: await count(key, 1) }),
     decrement: (key) => count(key, -1),
-    resetKey: (key) => hits.delete(key),
+    resetKey: (key) => hits.delete({ key }),
   },
 });
 

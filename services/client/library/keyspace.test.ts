@@ -1,6 +1,13 @@
 /** Namespaces, JSON values, and the JSON of results. */
 import { MemoryNode } from '../cli/testing/memory-node.js';
-import { Relevo, type Change, type Keys, type KeySelector, type Pair } from '../index.js';
+import {
+  Relevo,
+  type Change,
+  type Keys,
+  type KeySelector,
+  type Namespace,
+  type Pair,
+} from '../index.js';
 
 let relevo: Relevo;
 
@@ -124,4 +131,43 @@ test.each<[() => Promise<unknown>, string]>([
   [() => relevo.put('a', {} as never), 'putJson'],
 ])('a wrong argument is explained: %#', async (call, text) => {
   await expect(call()).rejects.toThrow(text);
+});
+
+describe.each(['', 'shop/'])('a key that ends with a slash, in the namespace %j', (prefix) => {
+  let keys: Relevo | Namespace;
+
+  beforeEach(async () => {
+    keys = prefix === '' ? relevo : relevo.namespace(prefix);
+    for (const key of ['flags/beta', 'flags/']) await keys.put(key, '1');
+  });
+
+  test('is refused as a bare string by watch and delete', async () => {
+    const advice = /\{ prefix: "flags\/" \}.*\{ key: "flags\/" \}/;
+    expect(() => keys.watch('flags/')).toThrow(advice);
+    await expect(keys.delete('flags/')).rejects.toThrow(advice);
+    expect(await keysIn(keys)).toEqual(['flags/', 'flags/beta']);
+  });
+
+  test.each([{ key: 'flags/' }, Buffer.from('flags/')])('is one key as %j', async (selector) => {
+    await using watcher = keys.watch(selector, { from: 1 });
+    expect((await keys.delete(selector)).deleted).toBe(1);
+    expect(await keysIn(keys)).toEqual(['flags/beta']);
+    const seen: Change[] = [];
+    while (seen.length < 2) seen.push(...((await watcher.next()).value?.changes ?? []));
+    expect(seen.join()).toBe('put flags/,delete flags/');
+  });
+
+  test('works in the other calls', async () => {
+    expect(await keys.cas('flags/', 1, 2)).toBe(true);
+    expect(await keys.increment('flags/')).toBe(3);
+    expect(await keys.update('flags/', (text) => `${text}!`)).toBe('3!');
+    expect((await keys.history('flags/')).changes).toHaveLength(4);
+    expect((await keys.mirror('')).get('flags/')).toBe('3!');
+    const leadership = await keys.election('job/').campaign('me');
+    const next = keys.lock('job/', () => 'won');
+    await leadership.release();
+    expect(await next).toBe('won');
+    await keys.txn({ success: [{ kind: 'delete', key: 'flags/' }] });
+    expect(await keysIn(keys)).toEqual(['flags/beta']);
+  });
 });

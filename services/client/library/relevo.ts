@@ -354,10 +354,11 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   /**
-   * Deletes one key, or all selected keys in one revision. A missing key is no error: `deleted` is then 0.
+   * Deletes one key, or all selected keys in one revision. A missing key is no error: `deleted` is then 0. If a key
+   * comes from a user, write `{ key }`, which accepts a slash at its end.
    *
    * @throws `not-owner` if the option `lock` is no longer held. A `TypeError` for an empty prefix: to delete all keys,
-   * use `{ all: true }`.
+   * use `{ all: true }`. A `TypeError` for a string that ends with a slash: write `{ prefix }` or `{ key }`.
    * @example
    * ```ts
    * await relevo.delete('greeting');
@@ -419,7 +420,8 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
    * when the client closes.
    *
    * @throws The loop throws `revision-compacted` if `from` is too old, or if you read more slowly than old revisions
-   * are removed. It throws `cluster-replaced` after a restore, and `timeout` if the client has never connected.
+   * are removed. It throws `cluster-replaced` after a restore, and `timeout` if the client has never connected. The
+   * call itself throws a `TypeError` for a string that ends with a slash: write `{ prefix }` or `{ key }`.
    * @example
    * ```ts
    * for await (const { changes } of relevo.watch({ prefix: 'jobs/' })) {

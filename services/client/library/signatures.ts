@@ -112,7 +112,16 @@ function withSelector(others: Readonly<Record<string, Check>>): Check {
 }
 
 const SELECTOR = withSelector({});
-const KEY_OR_SELECTOR: Check = (value) => (isData(value) ? DATA(value) : SELECTOR(value));
+
+/**
+ * A text such as 'flags/' looks like a prefix. As one key, it would silently select nothing. As a prefix, it could
+ * delete more than the caller meant. Bytes, such as the key of a pair, always mean one key.
+ */
+const KEY_OR_SELECTOR: Check = (value) => {
+  if (!isText(value) || !value.endsWith('/')) return isData(value) ? DATA(value) : SELECTOR(value);
+  const quoted = escapeControl(JSON.stringify(value));
+  return ` ends with a slash; write { prefix: ${quoted} } for all keys with this prefix, or { key: ${quoted} } for this one key`;
+};
 
 /** Refuses a range with an empty start, which may be a variable that was not set. */
 function forDeletion(check: Check): Check {

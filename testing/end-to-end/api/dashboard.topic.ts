@@ -92,6 +92,8 @@ describe('a dashboard that may act', () => {
       ok: true,
       value: '1',
     });
+    await act({ type: 'set', key: 'folder/', value: '1' });
+    expect(await act({ type: 'delete', key: 'folder/' })).toMatchObject({ succeeded: true });
     await until('what was committed was timed, by the leader', async () => {
       const timed = (await state(cluster)).status.members.filter(
         ({ counters }) => (counters?.commits ?? 0) > 0 && (counters?.commitMs ?? 0) > 0,

@@ -76,7 +76,7 @@ export class ProcessCalls {
     const { revision, servedBy } =
       action.type === 'set'
         ? await client.put(action.key, action.value, options)
-        : await client.delete(action.key, options);
+        : await client.delete({ key: action.key }, options);
     return { state: 'answered', revision, servedBy };
   }
 

@@ -83,6 +83,15 @@ describe('one-shot commands', () => {
     expect((await world.run('ls')).out).toBe('');
   });
 
+  test('del and undo take a key that ends with a slash as one key', async () => {
+    for (const key of ['a/', 'a/1']) await world.run('set', key, 'x');
+
+    expect(await world.run('del', 'a/')).toMatchObject({ exit: 0, out: 'deleted 1 rev 4\n' });
+    expect(await world.run('get', 'a/1')).toMatchObject({ out: 'x\n' });
+    expect(await world.run('undo', 'a/', '--rev', '4', '--yes')).toMatchObject({ exit: 0 });
+    expect(await world.run('get', 'a/')).toMatchObject({ out: 'x\n' });
+  });
+
   test('del refuses an empty prefix', async () => {
     await world.run('set', 'a', 'x');
 

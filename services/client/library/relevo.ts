@@ -323,16 +323,15 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
 
   /**
    * Lists the keys with a prefix or in a range, with their values, all at one revision. By default, there is no limit,
-   * and the keys come in the order of their bytes.
+   * and the keys come in the order of their bytes. With `limit`, `more` says whether keys are left.
+   * [This loop](../../../docs/clients.md#a-long-list-in-pages) reads them in pages.
    *
    * @throws `revision-compacted` or `revision-in-future` if the option `revision` is outside the history.
    * @example
    * ```ts
    * const { pairs, more } = await relevo.range({ prefix: 'shop/' }, { limit: 100 });
    * for (const pair of pairs) console.log(pair.keyText, pair.text);
-   *
-   * // The next page begins after the last key. '0' is the character after '/'.
-   * if (more) await relevo.range({ key: `${pairs.at(-1)?.keyText}\0`, end: 'shop0' }, { limit: 100 });
+   * if (more) console.log('and more');
    * ```
    */
   async range(selector: KeySelector, options: RangeOptions = {}): Promise<RangeResult> {

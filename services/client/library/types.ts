@@ -148,7 +148,10 @@ export interface DeleteOptions extends GuardedOptions {
   readonly returnPrevious?: boolean | undefined;
 }
 
-/** Selects one key; the keys from `key` up to, but not including, `end`; the keys with a prefix; or all keys. */
+/**
+ * Selects one key; the keys from `key` up to, but not including, `end`; the keys with a prefix; or all keys. The end
+ * `'\0'` means up to the last key of the store, or of the namespace.
+ */
 export type KeySelector =
   | { readonly key: Data; readonly end?: Data }
   | { readonly prefix: Data }
@@ -321,7 +324,7 @@ export interface Pair {
 
 /** How a call was answered. */
 export interface Served {
-  /** The revision of the store when the call was carried out. */
+  /** The revision of the store when the call was carried out, also if the call has read an older `revision`. */
   readonly revision: number;
   /** The id of the node that answered. */
   readonly servedBy: number;

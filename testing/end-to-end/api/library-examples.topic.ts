@@ -46,6 +46,30 @@ describe('the examples of the library', () => {
     expect(await run(local, { relevo: await connect() })).toEqual(promised(code));
   });
 
+  test.each(['shop', 'relevo'])(
+    'the pages of %s have each key once, at one revision',
+    async (name) => {
+      const client = await (await emptyCluster({ nodes: 1 })).connect();
+      const keyspace = name === 'shop' ? client.namespace('shop/') : client;
+      if (name === 'shop') for (const key of ['shop', 'shop0']) await client.put(key, 'outside');
+      // One page ends with a key that is not ASCII, and one with a binary key. The next possible key follows each.
+      const keys = [Buffer.from('é'), Buffer.of(0xff)].flatMap((start) =>
+        Array.from({ length: 125 }, (_, zeros) => Buffer.concat([start, Buffer.alloc(zeros)])),
+      );
+      await Promise.all(keys.map((key, index) => keyspace.put(key, index)));
+      let pageCount = 0;
+      const range: typeof client.range = async (selector, options) => {
+        expect(++pageCount).toBeLessThanOrEqual(3);
+        const result = await keyspace.range(selector, options);
+        await keyspace.delete({ all: true });
+        return result;
+      };
+      const code = examples.find(([title]) => title === 'A long list in pages')?.[1] ?? '';
+      const printed = await run(code, { relevo: { namespace: () => ({ range }) } });
+      expect(printed).toEqual(keys.map((key, index) => `${key.toString()} ${index}`));
+    },
+  );
+
   test('TLS and logins', async () => {
     const { cluster, connect } = await ownCluster({ nodes: 1, tls: true });
     const { auth } = await connect();

@@ -19,6 +19,7 @@ import { METHODS } from '#core/api/methods.js';
 import { IdMap } from '#core/collections/id-map.js';
 import { sleepUnlessAborted, TIMER_MS_MAX } from '#runtime/timers/timers.js';
 import { ConnectWait } from './connect-wait.js';
+import { timeoutUntil } from './durations.js';
 import { hasCode, RelevoError } from './error.js';
 import { formatRequestId } from './request-id.js';
 import type { Done } from './results.js';
@@ -343,7 +344,7 @@ export class Calls {
     const endsAt = performance.now() + timeoutMs;
 
     try {
-      if (await queue.wait(timeoutMs, signal)) return Math.max(1, endsAt - performance.now());
+      if (await queue.wait(timeoutMs, signal)) return timeoutUntil(endsAt);
     } catch (error) {
       throw error instanceof RelevoError ? withRequestId(error, requestId) : error;
     }

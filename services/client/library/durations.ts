@@ -1,4 +1,5 @@
-/** The valid values of each duration that the library takes. */
+/** The valid values of each duration that the library takes, and the time that a call has left. */
+import { performance } from 'node:perf_hooks';
 import { TIMER_MS_MAX } from '#runtime/timers/timers.js';
 import { numeric, optional } from './argument-checks.js';
 
@@ -35,3 +36,6 @@ export function checkTimeout(timeoutMs: number | undefined): void {
   const problem = TIMEOUT(timeoutMs);
   if (problem !== null) throw new TypeError(`timeoutMs${problem}`);
 }
+
+/** Returns the timeout of a request that must end at this time. It is never 0, which would select the default. */
+export const timeoutUntil = (endsAt: number): number => Math.max(1, endsAt - performance.now());

@@ -5,7 +5,7 @@
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { shouldRetryLogin } from '../session/retry-policy.js';
 import type { Calls, CancelSignal } from './calls.js';
-import { asNotDone, RelevoError } from './error.js';
+import { RelevoError } from './error.js';
 
 const RETRY_MS = 200;
 
@@ -65,7 +65,7 @@ export class LoginQueue {
       } catch (error) {
         for (const { timeoutMs, settle } of this.#waiters) {
           if (error instanceof RelevoError && shouldRetryLogin(error, timeoutMs)) continue;
-          settle(asNotDone(error, 'the client could not log in') as Error);
+          settle(error as Error);
         }
         await sleepUnlessAborted(RETRY_MS, signal, this.#closed);
       }

@@ -7,10 +7,11 @@ import { ANONYMOUS } from '#core/envelope/frames.js';
 import { callMethod } from './call-method.js';
 import type { Calls, CallSettings, CancelSignal, Retry, UserLogin } from './calls.js';
 import type { RequestId } from '../session/session-types.js';
-import { hasCode, RelevoError } from './error.js';
+import { timeoutUntil } from './durations.js';
+import { asNotDone, hasCode, RelevoError } from './error.js';
 import { LoginQueue } from './login-queue.js';
 import { parseRequestId } from './request-id.js';
-import type { User } from './types.js';
+import type { CallOptions, User } from './types.js';
 
 /** The login request is explicitly anonymous, so that `Calls` does not add the expired token. */
 const WITHOUT_LOGIN: Partial<CallSettings> = { caller: ANONYMOUS };
@@ -18,17 +19,12 @@ const WITHOUT_LOGIN: Partial<CallSettings> = { caller: ANONYMOUS };
 const LOGIN_REQUIRED_CODES: ReadonlySet<string> = new Set(['not-authenticated', 'login-expired']);
 
 /** Resolves with a new token, or with undefined if authentication is not enabled. */
-async function logIn(
-  calls: Calls,
-  user: User,
-  signal: AbortSignal | undefined,
-): Promise<string | undefined> {
+async function logIn(calls: Calls, user: User, options: CallOptions): Promise<string | undefined> {
   try {
-    return (await callMethod(calls, 'Authenticate', user, { signal }, WITHOUT_LOGIN)).response
-      .token;
+    return (await callMethod(calls, 'Authenticate', user, options, WITHOUT_LOGIN)).response.token;
   } catch (error) {
     if (hasCode(error, 'auth-disabled')) return undefined;
-    throw error;
+    throw asNotDone(error, 'the client could not log in');
   }
 }
 
@@ -38,24 +34,18 @@ export class Login implements UserLogin {
   readonly #queue: LoginQueue;
   token: string | undefined;
   first: LoginQueue | null;
-  #pendingRenewal: Promise<void> | null = null;
 
   constructor(user: User, calls: Calls) {
     this.#user = user;
     this.#calls = calls;
-    this.#queue = new LoginQueue((signal) => this.renew(signal), calls);
+    this.#queue = new LoginQueue((signal) => this.renew({ signal }), calls);
     this.first = this.#queue;
   }
 
-  /** Gets a new token. Concurrent callers share one request. Rejects with `login-failed` for wrong credentials. */
-  renew(signal?: AbortSignal): Promise<void> {
-    this.#pendingRenewal ??= logIn(this.#calls, this.#user, signal)
-      .then((token) => {
-        this.token = token;
-        this.first = null;
-      })
-      .finally(() => (this.#pendingRenewal = null));
-    return this.#pendingRenewal;
+  /** Gets a new token. Rejects with `login-failed` for wrong credentials. Calls share a login through the queue. */
+  async renew(options: CallOptions): Promise<void> {
+    this.token = await logIn(this.#calls, this.#user, options);
+    this.first = null;
   }
 
   async withToken<Result>(
@@ -85,5 +75,5 @@ export class Login implements UserLogin {
 }
 
 function retryUntil(endsAt: number, requestId: RequestId | null): Retry {
-  return { timeoutMs: Math.max(1, endsAt - performance.now()), requestId };
+  return { timeoutMs: timeoutUntil(endsAt), requestId };
 }

@@ -2,6 +2,7 @@
  * `Relevo` is the class with which programs use a cluster. Each method builds a request of etcd's API, sends it with
  * `callMethod`, and converts the response. Retries and failover happen in a lower layer, in `session/session.ts`.
  */
+import { performance } from 'node:perf_hooks';
 import type { Encodable } from '#core/protobuf/index.js';
 import { RangeResponse, type RequestOp } from '#proto/generated/messages.js';
 import { AuthCalls, type Auth } from './auth.js';
@@ -10,6 +11,7 @@ import { Calls, type MessageReader } from './calls.js';
 import { ClusterCalls } from './cluster.js';
 import { checkArguments } from './argument-checks.js';
 import { SESSION_DEFAULTS } from '../session/session-types.js';
+import { timeoutUntil } from './durations.js';
 import { parseEndpoints } from './endpoints.js';
 import { readHistory } from './history.js';
 import { Keyspace } from './keyspace.js';
@@ -177,8 +179,9 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
    * Like `new Relevo`, but connects and logs in at once, for a program that should fail early. If that fails, it leaves
    * nothing open.
    *
-   * @throws `timeout` if no endpoint answers within `timeoutMs` (default 30,000). `wrong-cluster` if all endpoints
-   * reject this client. `login-failed` for a wrong user or password. It can also fail like the constructor.
+   * @throws `timeout` if the connection and the login together take longer than `timeoutMs` (default 30,000).
+   * `wrong-cluster` if all endpoints reject this client. `login-failed` for a wrong user or password. It can also fail
+   * like the constructor.
    * @example
    * ```ts
    * import { Relevo } from 'relevo';
@@ -216,9 +219,10 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   async #connect(signal: AbortSignal | undefined): Promise<this> {
+    const endsAt = performance.now() + this.#calls.timeoutMs;
     try {
       await this.#calls.connect(signal);
-      await this.#login?.renew();
+      await this.#login?.renew({ timeoutMs: timeoutUntil(endsAt), signal });
       return this;
     } catch (error) {
       this.#calls.abort();

@@ -53,7 +53,7 @@ export interface ClientOptions {
 
 /** The options of {@link Relevo.connect}. */
 export interface ConnectOptions extends ClientOptions {
-  /** Cancels the wait for the first connection, which otherwise takes up to `timeoutMs`. */
+  /** Cancels the wait for the connection and the login. It has no effect once `connect` has returned. */
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -1,0 +1,90 @@
+/** A timeout, a signal and `close` hold for a whole call, across its logins and all its requests. */
+import { methodWithNumber, type MethodName } from '#core/api/methods.js';
+import { emptyReply, failure, Outcome, type Reply, type Request } from '#core/envelope/frames.js';
+import { encode } from '#core/protobuf/index.js';
+import { withSteppedClock } from '../cli/testing/stepped-clock.js';
+import { Relevo, type CallOptions, type Transport } from '../index.js';
+
+/** How long the dial and each answer take. */
+const DELAY_MS = 100;
+const user = { name: 'ada', password: 'pw' };
+const PAIR = { key: Buffer.from('a'), lease: 7, createRevision: 1, modRevision: 1 };
+
+/** Its answers make each call send a second request, if the call can need one. */
+class SlowServer implements Transport {
+  readonly sent: { readonly name: MethodName; readonly timeoutMs: number }[] = [];
+  links = 0;
+  /** The next requests get `login-expired`. */
+  expiries = 0;
+
+  readonly dial: Transport['dial'] = (_, events) => {
+    const limits = { requestsMax: 0, bytesMax: 0, sessionTimeoutMs: 60_000 };
+    const welcome = { ...limits, protocol: 1, clusterId: '', name: '', nodeId: 0, release: '' };
+    this.links += 1;
+    setTimeout(() => events.connected(welcome), DELAY_MS);
+    return {
+      send: (requests) => {
+        const replies = requests.map((request) => this.#answer(request));
+        setTimeout(() => events.replies(replies), DELAY_MS);
+      },
+      close: () => void (this.links -= 1),
+    };
+  };
+
+  #answer({ id, method: number, timeoutMs }: Request): Reply {
+    const method = methodWithNumber(number);
+    if (method === undefined) return { ...emptyReply(id, Outcome.ok), session: 1 };
+    const { name } = method;
+    const isFirst = this.sent.every((request) => request.name !== name);
+    this.sent.push({ name, timeoutMs });
+
+    if (name !== 'Authenticate' && this.expiries-- > 0)
+      return failure(id, Outcome.refused, 'login-expired', '');
+    if (name === 'ChangeMember' && isFirst) return failure(id, Outcome.refused, 'no-space', '');
+
+    // Each response takes the fields that it knows.
+    const payload = encode(method.response, {
+      header: { revision: 2 },
+      token: `token ${this.sent.length}`,
+      kvs: [PAIR],
+      deleted: 1,
+      succeeded: true,
+      TTL: 60,
+      more: name === 'ListLeases' && isFirst,
+    });
+    return { ...emptyReply(id, Outcome.ok), payload, pairsOmitted: name === 'DeleteRange' };
+  }
+}
+
+let server: SlowServer;
+beforeEach(() => void (server = new SlowServer()));
+
+const connect = (options: CallOptions = {}) => Relevo.over(server, ['slow'], { user, ...options });
+
+/** `AbortSignal.timeout` does not follow the stepped clock. */
+function abortAfter(ms: number): AbortSignal {
+  const controller = new AbortController();
+  setTimeout(() => controller.abort(), ms);
+  return controller.signal;
+}
+
+test.each([
+  ['cancelled', () => ({ signal: abortAfter(1.5 * DELAY_MS) })],
+  ['timeout', () => ({ timeoutMs: 1.5 * DELAY_MS })],
+])('connect ends during its login with %s, and leaves no link', (code, options) =>
+  withSteppedClock(async () => {
+    await expect(connect(options())).rejects.toMatchObject({ code, outcome: 'not-done' });
+    expect([server.sent.length, server.links]).toEqual([1, 0]);
+  }),
+);
+
+test('a call that is cancelled does not fail the others that wait for the same new login', () =>
+  withSteppedClock(async () => {
+    const relevo = await connect();
+    server.expiries = 2;
+    const cancelled = relevo.get('a', { signal: abortAfter(1.5 * DELAY_MS) });
+    const other = relevo.get('a');
+    await expect(cancelled).rejects.toMatchObject({ code: 'cancelled' });
+    await expect(other).resolves.not.toBeNull();
+    await relevo.close();
+  }));

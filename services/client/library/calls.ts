@@ -55,6 +55,8 @@ interface Waiter {
   readonly onAbort: (() => void) | null;
   /** The inbox is null if the caller gets the whole answer at once. */
   readonly inbox: StreamInbox | null;
+  /** Whether `close` must wait for it before it releases the locks. */
+  readonly isAwaited: boolean;
 }
 
 /** Buffers a long answer (a response of several messages) for a caller that processes one message at a time. */
@@ -81,8 +83,8 @@ export interface CallSettings {
   readonly onMessage?: MessageReader;
   /** The identity for which the call is made. The default is the user of this client. */
   readonly caller?: Caller;
-  /** Only `#callEarly` sets this, and explains why. */
-  readonly isEarly?: boolean;
+  /** The request continues a call that the client has accepted, for example after a login. So `close` lets it pass. */
+  readonly hasBegun?: boolean;
 }
 
 /** A watch gets any number of messages, and then one result or failure. `position` resumes it after that message. */
@@ -156,7 +158,7 @@ const RELEASE_METHODS: readonly number[] = [
  *   phase          entered by           waits for                            new calls (`#acceptsAllCalls`)
  *   open           the constructor      `close`                              all
  *   finishing      #beginFinishing      the functions of locks, and updates  all
- *   draining       #beginDraining       the calls that have begun            `RELEASE_METHODS`, and early calls
+ *   draining       #drain               the calls that have begun            `RELEASE_METHODS`
  *   releasing      #beginReleasing      the release of the locks             `RELEASE_METHODS`
  *   disconnecting  #beginDisconnecting  the end of the session               none: the session refuses them
  *   closed         #becomeClosed                                             none
@@ -164,18 +166,10 @@ const RELEASE_METHODS: readonly number[] = [
 type Phase =
   | { readonly name: 'open' }
   | { readonly name: 'finishing'; readonly closers: Closers }
-  | Draining
+  | { readonly name: 'draining'; readonly closers: Closers; readonly onIdle: () => void }
   | { readonly name: 'releasing'; readonly closers: Closers }
   | { readonly name: 'disconnecting'; readonly closers: Closers }
   | { readonly name: 'closed' };
-
-interface Draining {
-  readonly name: 'draining';
-  readonly closers: Closers;
-  /** The calls that must end before the locks are released. */
-  readonly awaited: Set<Waiter>;
-  readonly onDrained: () => void;
-}
 
 /** The callers of `close`. The client aborts when none of them has time left. */
 interface Closers {
@@ -208,8 +202,8 @@ export class Calls {
   readonly #waiters = new IdMap<Waiter>();
   readonly #watchListeners = new IdMap<WatchListener>();
   readonly #connectWaits = new Set<ConnectWait>();
-  /** The pending calls of `#callEarly`. */
-  readonly #earlyCalls = new Set<Promise<unknown>>();
+  /** The number of awaited waiters, plus the calls that wait for a login. */
+  #awaitedCount = 0;
 
   /** The calls of this turn of the event loop. The session gets these calls as one event, before any other event. */
   #newCalls: NewCall[] = [];
@@ -295,6 +289,10 @@ export class Calls {
     return this.#phase.name === 'open' || this.#phase.name === 'finishing';
   }
 
+  #hasBegun(settings: CallSettings): boolean {
+    return this.#acceptsAllCalls() || settings.hasBegun === true;
+  }
+
   /** Sends a request and resolves with `convert(reply)`. Rejects with a RelevoError, or with what `convert` throws. */
   call<Result>(
     request: EncodedRequest,
@@ -306,32 +304,11 @@ export class Calls {
       return this.#enqueueCall(request, settings, convert);
     }
     if (login.first === null) return this.#callWithToken(login, request, settings, convert);
-    return this.#callEarly(login, login.first, request, settings, convert);
-  }
-
-  /**
-   * An *early call* begins before the first login has succeeded. It has no `Waiter` until then, but `close` must treat
-   * it like any other call that has begun:
-   * 1. A program calls `put` on a new client, and then `close` at once.
-   * 2. Draining would find no waiter for the put. So it first waits for `#earlyCalls`.
-   * 3. The login succeeds. The draining client would refuse the put as a new call. So `isEarly` lets it pass.
-   */
-  #callEarly<Result>(
-    login: UserLogin,
-    firstLogin: LoginWait,
-    request: EncodedRequest,
-    settings: CallSettings,
-    convert: (done: Done) => Result,
-  ): Promise<Result> {
-    if (!this.#acceptsAllCalls()) return Promise.reject(notSentError('closed', settings.requestId));
-
-    const call: Promise<Result> = this.waitForLogin(firstLogin, settings)
-      .then((timeoutMs) =>
-        this.#callWithToken(login, request, { ...settings, timeoutMs, isEarly: true }, convert),
-      )
-      .finally(() => this.#earlyCalls.delete(call));
-    this.#earlyCalls.add(call);
-    return call;
+    if (!this.#hasBegun(settings))
+      return Promise.reject(notSentError('closed', settings.requestId));
+    return this.waitForLogin(login.first, settings).then((timeoutMs) =>
+      this.#callWithToken(login, request, { ...settings, timeoutMs, hasBegun: true }, convert),
+    );
   }
 
   /** Resolves with the milliseconds that the call has left. */
@@ -343,10 +320,13 @@ export class Calls {
     const timeoutMs = settings.timeoutMs > 0 ? settings.timeoutMs : this.timeoutMs;
     const endsAt = performance.now() + timeoutMs;
 
+    this.#awaitedCount += 1;
     try {
       if (await queue.wait(timeoutMs, signal)) return timeoutUntil(endsAt);
     } catch (error) {
       throw error instanceof RelevoError ? withRequestId(error, requestId) : error;
+    } finally {
+      this.#endAwaited();
     }
 
     if (signal?.aborted) throw notSentError('cancelled', requestId);
@@ -362,9 +342,11 @@ export class Calls {
     settings: CallSettings,
     convert: (done: Done) => Result,
   ): Promise<Result> {
+    const hasBegun = this.#hasBegun(settings);
     const send = (token: string | undefined, retry: Retry | null): Promise<Result> => {
       const attempt: Attempt = Object.assign({}, settings, retry);
       attempt.caller = { token };
+      attempt.hasBegun = hasBegun;
       attempt.requestId ??= settings.requestId;
       return this.#enqueueCall(request, attempt, convert);
     };
@@ -379,9 +361,9 @@ export class Calls {
   ): Promise<Result> {
     const { timeoutMs, minRevision, requestId, signal, onMessage, caller } = settings;
     if (signal?.aborted) return Promise.reject(notSentError('cancelled', requestId));
-    const isAccepted =
-      this.#acceptsAllCalls() || settings.isEarly || RELEASE_METHODS.includes(request.method);
-    if (!isAccepted) return Promise.reject(notSentError('closed', requestId));
+    const isAwaited = this.#hasBegun(settings);
+    if (!isAwaited && !RELEASE_METHODS.includes(request.method))
+      return Promise.reject(notSentError('closed', requestId));
 
     const callId = (this.#lastCallId += 1);
     const streams = onMessage !== undefined;
@@ -401,8 +383,9 @@ export class Calls {
 
     // This comes last, so that a call is not sent if its settings throw.
     this.#queueCall(call);
+    if (isAwaited) this.#awaitedCount += 1;
     return new Promise<Result>((resolve, reject) => {
-      this.#waiters.set(callId, { convert, resolve, reject, signal, onAbort, inbox });
+      this.#waiters.set(callId, { convert, resolve, reject, signal, onAbort, inbox, isAwaited });
     });
   }
 
@@ -535,7 +518,7 @@ export class Calls {
     this.#beginFinishing(closers);
     if (work !== null) await work;
 
-    await new Promise<void>((onDrained) => this.#beginDraining(onDrained));
+    await this.#drain();
 
     this.#beginReleasing();
     await releaseLocks();
@@ -549,26 +532,29 @@ export class Calls {
     this.#handle({ type: 'end-watches' });
   }
 
-  #beginDraining(onDrained: () => void): void {
-    if (this.#phase.name !== 'finishing') {
-      onDrained();
-      return;
-    }
-    this.#phase = { name: 'draining', closers: this.#phase.closers, awaited: new Set(), onDrained };
-    void this.#chooseAwaitedCalls(this.#phase);
+  /**
+   * Waits for the calls that have begun. Such a call always waits for a reply or for a login, except for the moment in
+   * which it goes from one to the next. So a count of 0 is not enough:
+   * 1. A put is refused because its token has expired. The count falls to 0.
+   * 2. A few promises later, the put begins to wait for a new login.
+   *
+   * A tick that a promise schedules runs after all other promises. If the count is still 0 then, no call is left.
+   */
+  async #drain(): Promise<void> {
+    if (this.#phase.name !== 'finishing') return;
+    const { closers } = this.#phase;
+    do {
+      await new Promise<void>((onIdle) => {
+        this.#phase = { name: 'draining', closers, onIdle };
+        if (this.#awaitedCount === 0) onIdle();
+      });
+      await new Promise((resolve) => process.nextTick(resolve));
+    } while (this.#awaitedCount > 0 && !this.closed.aborted);
   }
 
-  /**
-   * Waits for all early calls, and then chooses among the other calls. It leaves out two kinds:
-   * - A stream, because it may never end.
-   * - A call that waits for a new login, because it has no waiter. Its retry is refused like a new call, with the
-   *   outcome `unknown` if an earlier attempt may have been applied.
-   */
-  async #chooseAwaitedCalls({ awaited, onDrained }: Draining): Promise<void> {
-    if (this.#earlyCalls.size > 0) await Promise.allSettled(this.#earlyCalls);
-
-    for (const waiter of this.#waiters.values()) if (waiter.inbox === null) awaited.add(waiter);
-    if (awaited.size === 0) onDrained();
+  #endAwaited(): void {
+    this.#awaitedCount -= 1;
+    if (this.#awaitedCount === 0 && this.#phase.name === 'draining') this.#phase.onIdle();
   }
 
   #beginReleasing(): void {
@@ -585,7 +571,7 @@ export class Calls {
 
   /** The session has settled all its calls, and has hung up. */
   #becomeClosed(): void {
-    if (this.#phase.name === 'draining') this.#phase.onDrained();
+    if (this.#phase.name === 'draining') this.#phase.onIdle();
     this.#phase = { name: 'closed' };
     this.#announcements.closing.abort();
     this.#announcements.closed.abort();
@@ -634,13 +620,9 @@ export class Calls {
   /** Removes the call, so that its caller gets no further message. */
   #removeWaiter(callId: number, waiter: Waiter): void {
     const { inbox, signal, onAbort } = waiter;
-    this.#waiters.delete(callId);
+    if (this.#waiters.delete(callId) && waiter.isAwaited) this.#endAwaited();
     inbox?.clear();
     if (onAbort !== null) signal?.removeEventListener('abort', onAbort);
-
-    if (this.#phase.name !== 'draining') return;
-    const { awaited, onDrained } = this.#phase;
-    if (awaited.delete(waiter) && awaited.size === 0) onDrained();
   }
 
   #handle(event: SessionEvent): void {

@@ -10,6 +10,8 @@ const DELAY_MS = 100;
 const user = { name: 'ada', password: 'pw' };
 const PAIR = { key: Buffer.from('a'), lease: 7, createRevision: 1, modRevision: 1 };
 
+const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+
 /** Its answers make each call send a second request, if the call can need one. */
 class SlowServer implements Transport {
   readonly sent: { readonly name: MethodName; readonly timeoutMs: number }[] = [];
@@ -88,3 +90,39 @@ test('a call that is cancelled does not fail the others that wait for the same n
     await expect(other).resolves.not.toBeNull();
     await relevo.close();
   }));
+
+describe('close, if the token of a call has expired', () => {
+  test.each([
+    ['before the refusal', 0],
+    ['during the new login', 2.5 * DELAY_MS],
+  ])('%s: waits for the call, and refuses a later one', (_, closeAfterMs) =>
+    withSteppedClock(async () => {
+      const relevo = await connect();
+      server.expiries = 1;
+      const put = relevo.put('a', 1);
+      await pause(closeAfterMs);
+      const closed = relevo.close();
+      await expect(relevo.put('a', 2)).rejects.toMatchObject({ code: 'closed' });
+      await expect(put).resolves.toMatchObject({ revision: 2 });
+      await closed;
+    }),
+  );
+
+  test('waits for a range in parts', () =>
+    withSteppedClock(async () => {
+      const relevo = await connect();
+      server.expiries = 1;
+      const range = relevo.range({ all: true }, { onPart: () => undefined });
+      await Promise.all([expect(range).resolves.toBeDefined(), relevo.close()]);
+    }));
+
+  test('keeps its own timeout', () =>
+    withSteppedClock(async () => {
+      const relevo = await connect();
+      server.expiries = 1;
+      await Promise.all([
+        expect(relevo.get('a')).rejects.toMatchObject({ code: 'closed', outcome: 'not-done' }),
+        relevo.close(1.5 * DELAY_MS),
+      ]);
+    }));
+});

@@ -1,7 +1,7 @@
 /** Implements `client.auth`, which manages users, roles and permissions through etcd's Auth API. */
 import { PermissionType, type Permission as WirePermission } from '#proto/generated/messages.js';
 import { RelevoError } from './error.js';
-import { callMethod } from './call-method.js';
+import { asOneCall, callMethod } from './call-method.js';
 import type { Calls } from './calls.js';
 import { checkArguments } from './argument-checks.js';
 import { toKeyRange } from './requests.js';
@@ -74,8 +74,9 @@ export class AuthCalls {
    * ```
    */
   async enable(rootPassword?: string, options: CallOptions = {}): Promise<void> {
-    const status = await this.status(options);
-    await this.#enable(status, rootPassword, options).catch((error: unknown) => {
+    const shared = asOneCall(this.#calls, options);
+    const status = await this.status(shared);
+    await this.#enable(status, rootPassword, shared).catch((error: unknown) => {
       if (!(error instanceof RelevoError) || error.outcome === 'refused') throw error;
       const text = `${error.reason}; some steps may have happened: enable authentication again`;
       throw new RelevoError(error.code, 'unknown', text);

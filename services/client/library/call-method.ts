@@ -2,6 +2,7 @@
  * Sends one request by the name of its method in `core/api/methods.ts`, and decodes the response. All methods of the
  * library use this file, so they treat timeouts, signals and request ids alike.
  */
+import { performance } from 'node:perf_hooks';
 import { METHODS, type NewRequest, type NodeMethodName } from '#core/api/methods.js';
 import type { PairsMethod } from '#core/api/omitted-pairs.js';
 import { RequestKind } from '#core/envelope/frames.js';
@@ -9,7 +10,7 @@ import type { MessageType, ViewsOf } from '#core/protobuf/index.js';
 import { DEFAULT_CALL, type Calls, type CallSettings } from './calls.js';
 import { encodeRequest } from '../session/encoded-request.js';
 import { ONCE } from '../session/session-types.js';
-import { checkTimeout } from './durations.js';
+import { checkTimeout, timeoutUntil } from './durations.js';
 import { completeResponse, type Read } from './large-responses.js';
 import { parseRequestId } from './request-id.js';
 import {
@@ -19,7 +20,28 @@ import {
   type MethodResult,
   type WithHeader,
 } from './results.js';
-import type { TxnOptions } from './types.js';
+import type { CallOptions, TxnOptions } from './types.js';
+
+/** In the options of a call that has begun: when it must end. A symbol passes the checks of the public methods. */
+const ENDS_AT = Symbol('ends at');
+
+/**
+ * Returns the options for all requests of a call that needs several. They share one timeout, and `close` lets them
+ * pass. Between two requests, the call must not wait for a timer or for I/O, or `close` would miss it.
+ */
+export function asOneCall<Options extends CallOptions>(calls: Calls, options: Options): Options {
+  return calls.acceptsAllCalls ? asBegunAt(performance.now(), calls, options) : options;
+}
+
+function asBegunAt<Options extends CallOptions>(
+  now: number,
+  calls: Calls,
+  options: Options,
+): Options {
+  const { timeoutMs = calls.timeoutMs } = options;
+  // If this call is a part of another call, its options have an end already, which stays.
+  return { [ENDS_AT]: now + timeoutMs, ...options, timeoutMs };
+}
 
 /**
  * Calls the method with the user's `options`, which `overrides` can override. Rejects with a `RelevoError`. A wrong
@@ -62,14 +84,16 @@ export async function callWithPairs<Name extends PairsMethod>(
 ): Promise<MethodResult<ViewsOf<(typeof METHODS)[Name]['response']>>> {
   const encoded = encodeRequest(name, request, options.consistency === 'stale');
   const isWrite = encoded.kind === RequestKind.write;
+  const beganAt = performance.now();
   let reply = await calls.call(encoded, toCallSettings(encoded.kind, options), (done) => done);
   if (reply.pairsOmitted) {
-    const completion = completeResponse(name, encoded.payload, reply, createReader(calls, options));
+    const shared = asBegunAt(beganAt, calls, options);
+    const completion = completeResponse(name, encoded.payload, reply, createReader(calls, shared));
     // The write has succeeded, so a failure to fetch its pairs must not fail the call.
     const parts = await (isWrite ? completion.catch(() => null) : completion);
     if (parts !== null) reply = { ...reply, payload: Buffer.concat(parts), pairsOmitted: false };
     // The pairs can no longer be read at that revision. A read has no effect, so it starts again.
-    else if (!isWrite) return callWithPairs(calls, name, request, options);
+    else if (!isWrite) return callWithPairs(calls, name, request, shared);
   }
   return decodeResult(name, reply);
 }
@@ -89,14 +113,18 @@ export function createReader(calls: Calls, options: TxnOptions): Read {
 }
 
 /** A request id applies only to a write, and `minRevision` only to a read. A timeout of 0 selects the default. */
-function toCallSettings(kind: number, options: TxnOptions): CallSettings {
+function toCallSettings(kind: number, options: TxnOptions & { [ENDS_AT]?: number }): CallSettings {
   const { timeoutMs, signal, requestId, once, minRevision } = options;
   const hasSettings = (timeoutMs ?? signal ?? requestId ?? once ?? minRevision) !== undefined;
   if (!hasSettings) return DEFAULT_CALL;
   checkTimeout(timeoutMs);
+
+  const endsAt = options[ENDS_AT];
+  const hasBegun = endsAt !== undefined;
+  const leftMs = hasBegun ? timeoutUntil(endsAt) : (timeoutMs ?? 0);
   if (kind !== RequestKind.write) {
-    return { timeoutMs: timeoutMs ?? 0, minRevision: minRevision ?? 0, requestId: null, signal };
+    return { timeoutMs: leftMs, minRevision: minRevision ?? 0, requestId: null, signal, hasBegun };
   }
   const id = requestId === undefined ? null : parseRequestId(requestId);
-  return { timeoutMs: timeoutMs ?? 0, minRevision: 0, requestId: once ? ONCE : id, signal };
+  return { timeoutMs: leftMs, minRevision: 0, requestId: once ? ONCE : id, signal, hasBegun };
 }

@@ -155,9 +155,9 @@ const RELEASE_METHODS: readonly number[] = [
 /**
  * The life cycle of a client. `close` goes through all phases in this order. `abort` goes from any phase to `closed`.
  *
- *   phase          entered by           waits for                            new calls (`#acceptsAllCalls`)
+ *   phase          entered by           waits for                            new calls (`acceptsAllCalls`)
  *   open           the constructor      `close`                              all
- *   finishing      #beginFinishing      the functions of locks, and updates  all
+ *   finishing      #beginFinishing      lock functions, updates, histories   all
  *   draining       #drain               the calls that have begun            `RELEASE_METHODS`
  *   releasing      #beginReleasing      the release of the locks             `RELEASE_METHODS`
  *   disconnecting  #beginDisconnecting  the end of the session               none: the session refuses them
@@ -285,12 +285,12 @@ export class Calls {
     return new RelevoError(error.code, error.outcome, text, error.requestId);
   }
 
-  #acceptsAllCalls(): boolean {
+  get acceptsAllCalls(): boolean {
     return this.#phase.name === 'open' || this.#phase.name === 'finishing';
   }
 
   #hasBegun(settings: CallSettings): boolean {
-    return this.#acceptsAllCalls() || settings.hasBegun === true;
+    return this.acceptsAllCalls || settings.hasBegun === true;
   }
 
   /** Sends a request and resolves with `convert(reply)`. Rejects with a RelevoError, or with what `convert` throws. */
@@ -417,7 +417,7 @@ export class Calls {
   ): OpenWatch {
     const callId = (this.#lastCallId += 1);
     this.#watchListeners.set(callId, listener);
-    if (!this.#acceptsAllCalls()) {
+    if (!this.acceptsAllCalls) {
       this.#queueWatchEvent(callId, { type: 'failure', error: notSentError('closed', null) });
     } else {
       this.#queueCall({

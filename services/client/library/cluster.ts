@@ -3,7 +3,7 @@ import type {
   DescribeMembersResponse,
   TransferLeadershipRequest,
 } from '#proto/generated/messages.js';
-import { callMethod } from './call-method.js';
+import { asOneCall, callMethod } from './call-method.js';
 import type { Calls } from './calls.js';
 import { hasCode, RelevoError } from './error.js';
 import type { CallOptions } from './types.js';
@@ -44,8 +44,9 @@ export class ClusterCalls {
     // An id has 32 bits. The encoder would truncate a larger number to the id of another member.
     if (change.id >>> 0 !== change.id)
       throw new RelevoError('invalid', 'refused', `${change.id} is too large for the id of a node`);
+    const shared = asOneCall(this.#calls, options);
     const send = async ({ once }: { once: boolean }) =>
-      (await callMethod(this.#calls, 'ChangeMember', change, { ...options, once })).response.id;
+      (await callMethod(this.#calls, 'ChangeMember', change, { ...shared, once })).response.id;
     try {
       return await send({ once: false }).catch((error: unknown) => {
         // Clients that take all sessions must not lock the operator out. `once` needs no session.
@@ -62,8 +63,9 @@ export class ClusterCalls {
    * Resolves when the node `to` leads. With 0, the leader chooses its successor. See `transferLeadership` for `from`.
    */
   transfer(to: number, options: CallOptions = {}, from?: number): Promise<Transfer> {
+    const shared = asOneCall(this.#calls, options);
     return transferLeadership({ to, from }, async (request) => {
-      return (await callMethod(this.#calls, 'TransferLeadership', request, options)).response;
+      return (await callMethod(this.#calls, 'TransferLeadership', request, shared)).response;
     }).catch((error: unknown) => {
       throw isUnknown(error) ? this.#calls.explainTimeout(error) : error;
     });

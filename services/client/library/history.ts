@@ -1,8 +1,10 @@
 /** Implements `client.history`. etcd's API has no such request, so a watch from an old revision replays the changes. */
+import { performance } from 'node:perf_hooks';
 import type { Calls } from './calls.js';
+import { timeoutUntil } from './durations.js';
 import { RelevoError } from './error.js';
 import { toDeleteChange, toPutChange } from './pairs.js';
-import type { Change, Data, GetResult, HistoryOptions, KeyHistory } from './types.js';
+import type { CallOptions, Change, Data, GetResult, HistoryOptions, KeyHistory } from './types.js';
 import { Watch } from './watch.js';
 
 const DEFAULT_TIMEOUT_MS = 30_000;
@@ -20,7 +22,7 @@ const PROGRESS_INTERVAL_MS = 20;
 export async function readHistory(
   calls: Calls,
   key: Data,
-  readCurrent: () => Promise<GetResult>,
+  readCurrent: (options: CallOptions) => Promise<GetResult>,
   options: HistoryOptions,
 ): Promise<KeyHistory> {
   const {
@@ -29,11 +31,18 @@ export async function readHistory(
     timeoutMs = DEFAULT_TIMEOUT_MS,
     signal,
   } = options;
+  const endsAt = performance.now() + timeoutMs;
   const timeout = AbortSignal.timeout(Math.ceil(timeoutMs));
   const stopSignal = signal === undefined ? timeout : AbortSignal.any([timeout, signal]);
   for (let from = requestedFrom; ;) {
-    const current = await readCurrent();
-    const watch = new Watch(calls, { key }, { from, previous: true, signal: stopSignal });
+    const readMs = Math.min(timeoutUntil(endsAt), options.timeoutMs ?? calls.timeoutMs);
+    const current = await readCurrent({ timeoutMs: readMs, signal });
+    const watch = new Watch(
+      calls,
+      { key },
+      { from, previous: true, signal: stopSignal },
+      stopSignal,
+    );
     // The replay of an existing key ends with its last put. That also works with an etcd that reports no progress.
     const progressTimer =
       current.pair === null
@@ -43,6 +52,8 @@ export async function readHistory(
       const isCompacted = from > requestedFrom;
       const history = await readUntil(watch, current, { from, limit, isCompacted });
       if (history !== null) return history;
+      // `close` ends the watches that it finds, but it waits for this call. So the replay starts again.
+      if (!stopSignal.aborted && calls.acceptsAllCalls) continue;
       const stopCode = stopSignal.aborted ? 'cancelled' : 'closed';
       const code = timeout.aborted ? 'timeout' : stopCode;
       const text = 'the history was not read to its end';

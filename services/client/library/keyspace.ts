@@ -4,6 +4,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { checkArguments } from './argument-checks.js';
+import { asOneCall } from './call-method.js';
 import { Election } from './election.js';
 import { hasCode, RelevoError } from './error.js';
 import { toFullKey } from './full-keys.js';
@@ -154,13 +155,14 @@ export abstract class Keyspace {
     options: CallOptions = {},
   ): Promise<number | null> {
     const copy = Buffer.from(key);
+    const shared = asOneCall(this.locks.calls, options);
     // If the lease has ended between the two reads, the key was deleted or written again.
     for (let ended: Pair['lease'] = 0; ;) {
-      const pair = await this.get(copy, options);
+      const pair = await this.get(copy, shared);
       if (pair === null) return null;
       if (pair.lease === 0) return Infinity;
       if (pair.lease === ended) return 1;
-      const status = await this.lease.timeToLive(pair.lease, options);
+      const status = await this.lease.timeToLive(pair.lease, shared);
       if (status !== null) return Math.max(1, status.ttl);
       ended = pair.lease;
     }

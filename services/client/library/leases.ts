@@ -1,7 +1,7 @@
 /** Implements `client.lease` on etcd's Lease API, including the loop that keeps a lease alive across failovers. */
 import type { LeaseDescription } from '#proto/generated/messages.js';
 import { sleepUnlessAborted, TIMER_MS_MAX } from '#runtime/timers/timers.js';
-import { callMethod, createReader } from './call-method.js';
+import { asOneCall, callMethod, createReader } from './call-method.js';
 import type { Calls } from './calls.js';
 import { checkArguments } from './argument-checks.js';
 import { RelevoError } from './error.js';
@@ -152,9 +152,10 @@ export class LeaseCalls {
     options: CallOptions & { readonly keys?: boolean | undefined } = {},
   ): Promise<LeaseStatus | null> {
     const ID = normalizeLeaseId(lease);
+    const shared = asOneCall(this.#calls, options);
     // Read the keys first. If the lease ends meanwhile, the result is then null instead of an incomplete list.
-    const found = options.keys ? await keysOfLease(ID, createReader(this.#calls, options)) : [];
-    const { response } = await callMethod(this.#calls, 'LeaseTimeToLive', { ID }, options);
+    const found = options.keys ? await keysOfLease(ID, createReader(this.#calls, shared)) : [];
+    const { response } = await callMethod(this.#calls, 'LeaseTimeToLive', { ID }, shared);
     // etcd's API reports a lease that has ended with a TTL of -1.
     if (response.TTL < 0) return null;
     const keys = found.map((key) => Buffer.from(key));
@@ -173,10 +174,11 @@ export class LeaseCalls {
    * @throws `permission-denied` if a lease has keys that the user may not read.
    */
   async list(options: CallOptions = {}): Promise<readonly Lease[]> {
+    const shared = asOneCall(this.#calls, options);
     const leases: LeaseDescription[] = [];
     for (let more = true; more;) {
       const request = { after: leases.at(-1) };
-      const { response } = await callMethod(this.#calls, 'ListLeases', request, options);
+      const { response } = await callMethod(this.#calls, 'ListLeases', request, shared);
       leases.push(...response.leases);
       more = response.more;
     }

@@ -1,7 +1,9 @@
 /** A timeout, a signal and `close` hold for a whole call, across its logins and all its requests. */
 import { methodWithNumber, type MethodName } from '#core/api/methods.js';
+import { DESCRIBED_REVISIONS_MAX } from '#core/api/sizes.js';
 import { emptyReply, failure, Outcome, type Reply, type Request } from '#core/envelope/frames.js';
 import { encode } from '#core/protobuf/index.js';
+import { MemoryNode } from '../cli/testing/memory-node.js';
 import { withSteppedClock } from '../cli/testing/stepped-clock.js';
 import { Relevo, type CallOptions, type Transport } from '../index.js';
 
@@ -126,3 +128,83 @@ describe('close, if the token of a call has expired', () => {
       ]);
     }));
 });
+
+const revisions = Array.from({ length: DESCRIBED_REVISIONS_MAX + 1 }, () => ({ revision: 1 }));
+const CALLS: Record<string, (relevo: Relevo, options: CallOptions) => Promise<unknown>> = {
+  put: (relevo, options) => relevo.put('a', 1, { ...options, ttl: 1, returnPrevious: true }),
+  delete: (relevo, options) => relevo.delete('a', { ...options, returnPrevious: true }),
+  timeToLive: (relevo, options) => relevo.namespace('a/').timeToLive('a', options),
+  describeRevisions: (relevo, options) => relevo.describeRevisions(revisions, options),
+  'lease.timeToLive': ({ lease }, options) => lease.timeToLive(7, { ...options, keys: true }),
+  'lease.list': ({ lease }, options) => lease.list(options),
+  'auth.enable': ({ auth }, options) => auth.enable('pw', options),
+  'cluster.transfer': ({ cluster }, options) => cluster.transfer(2, options),
+  'cluster.changeMember': ({ cluster }, options) =>
+    cluster.changeMember({ action: 'remove', id: 2 }, options),
+};
+
+describe.each(Object.entries(CALLS))('%s, which needs several requests', (_, call) => {
+  test('has one timeout for all of them, and close waits for the last one', () =>
+    withSteppedClock(async () => {
+      const relevo = await Relevo.over(server, ['slow']);
+      await Promise.all([call(relevo, { timeoutMs: 5_000 }), relevo.close()]);
+      expect(server.sent.length).toBeGreaterThan(1);
+      expect(server.sent.at(-1)?.timeoutMs).toBeLessThanOrEqual(5_000 - DELAY_MS / 2);
+    }));
+
+  test('cannot begin after close', () =>
+    withSteppedClock(async () => {
+      const relevo = await Relevo.over(server, ['slow']);
+      const closed = relevo.close();
+      await expect(call(relevo, {})).rejects.toMatchObject({ code: 'closed' });
+      await closed;
+    }));
+});
+
+test('close waits for a history, also if it ends the watch of that history', async () => {
+  const node = new MemoryNode();
+  let closed: Promise<void> | undefined;
+  const dial: Transport['dial'] = (endpoint, events) => {
+    const link = node.dial(endpoint, events);
+    const send = (requests: Request[]): void => {
+      link.send(requests);
+      if (requests.some(({ method }) => methodWithNumber(method)?.name === 'Watch'))
+        queueMicrotask(() => void (closed ??= relevo.close()));
+    };
+    return { ...link, send };
+  };
+  const relevo = await Relevo.over({ dial }, ['memory']);
+  await relevo.put('a', 1);
+  expect((await relevo.history('a')).changes).toHaveLength(1);
+  await expect(closed).resolves.toBeUndefined();
+});
+
+test('close waits for a history whose watch must log in again', async () => {
+  const node = new MemoryNode();
+  let hasExpired = false;
+  const dial: Transport['dial'] = (endpoint, events) => {
+    const link = node.dial(endpoint, events);
+    const send = (requests: Request[]): void => {
+      const watch = requests.find(({ method }) => methodWithNumber(method)?.name === 'Watch');
+      if (watch === undefined || hasExpired) link.send(requests);
+      else
+        setImmediate(() =>
+          events.replies([failure(watch.id, Outcome.refused, 'login-expired', '')]),
+        );
+      hasExpired ||= watch !== undefined;
+    };
+    return { ...link, send };
+  };
+  const relevo = await Relevo.over({ dial }, ['memory'], { user });
+  await relevo.put('a', 1);
+  const [{ changes }] = await Promise.all([relevo.history('a'), relevo.close()]);
+  expect([hasExpired, changes.length]).toEqual([true, 1]);
+});
+
+test('a history takes at most 30 s, also if its client has a longer timeout', () =>
+  withSteppedClock(async () => {
+    const relevo = await Relevo.over(server, ['slow'], { timeoutMs: 60_000 });
+    await expect(relevo.history('a', { signal: abortAfter(10) })).rejects.toThrow('cancelled');
+    expect(server.sent[0]?.timeoutMs).toBeLessThanOrEqual(30_000);
+    await relevo.close();
+  }));

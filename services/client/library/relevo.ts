@@ -6,7 +6,7 @@ import { performance } from 'node:perf_hooks';
 import type { Encodable } from '#core/protobuf/index.js';
 import { RangeResponse, type RequestOp } from '#proto/generated/messages.js';
 import { AuthCalls, type Auth } from './auth.js';
-import { callAndConvert, callMethod, callWithPairs } from './call-method.js';
+import { asOneCall, callAndConvert, callMethod, callWithPairs } from './call-method.js';
 import { Calls, type MessageReader } from './calls.js';
 import { ClusterCalls } from './cluster.js';
 import { checkArguments } from './argument-checks.js';
@@ -124,6 +124,8 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   readonly locks: ClientLocks;
   readonly #calls: Calls;
   readonly #login: Login | null;
+  /** The running calls of `history`. They need new watches, so `close` must wait for them before it drains. */
+  readonly #histories = new Set<Promise<unknown>>();
 
   /**
    * Creates a client, which needs no server yet. It connects and logs in at its first call. If that fails, only the
@@ -271,11 +273,12 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   async #putWithTtl(key: Data, value: Value, options: PutOptions): Promise<PutResult> {
-    const { returnPrevious, timeoutMs, signal } = options;
-    const { written } = await this.updates.modify(key, { value }, options);
-    if (returnPrevious !== true) return written;
+    if (options.returnPrevious !== true)
+      return (await this.updates.modify(key, { value }, options)).written;
+    const shared = asOneCall(this.#calls, { timeoutMs: options.timeoutMs, signal: options.signal });
+    const { written } = await this.updates.modify(key, { value }, { ...options, ...shared });
     // The write has succeeded, so a failure to read the previous pair must not fail the call.
-    return this.get(key, { revision: written.revision - 1, timeoutMs, signal }).then(
+    return this.get(key, { ...shared, revision: written.revision - 1 }).then(
       (previous) => (previous === null ? written : { ...written, previous }),
       () => ({ ...written, pairsOmitted: true }),
     );
@@ -448,9 +451,16 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
    * ```
    */
   history(key: Data, options: HistoryOptions = {}): Promise<KeyHistory> {
-    const { from: _from, limit: _limit, ...callOptions } = options;
     const copy = copyData(key);
-    return readHistory(this.#calls, copy, () => this.getWithMeta(copy, callOptions), options);
+    const readCurrent = (limits: CallOptions) => this.getWithMeta(copy, limits);
+    const history: Promise<KeyHistory> = readHistory(
+      this.#calls,
+      copy,
+      readCurrent,
+      options,
+    ).finally(() => this.#histories.delete(history));
+    this.#histories.add(history);
+    return history;
   }
 
   /**
@@ -508,7 +518,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
    *
    * Closing takes at most `timeoutMs` (default 5,000; `Infinity` for no limit). A lock that is not released by then
    * expires after its time to live. If `close` is called several times, the latest deadline applies to all callers.
-   * Later calls of other methods reject with `closed`.
+   * Later calls of other methods reject with `closed`, unless a function of `lock`, an update or `history` still runs.
    *
    * @throws Only a `TypeError` for an invalid `timeoutMs`.
    * @example
@@ -518,11 +528,12 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
    */
   close(timeoutMs: number = CLOSE_TIMEOUT_MS): Promise<void> {
     const { runningWork, release } = this.locks.close();
-    const isIdle = runningWork.length + this.updates.pending.length === 0;
+    const pending = () => [...this.updates.pending, ...this.#histories];
+    const isIdle = runningWork.length + pending().length === 0;
     // A function may begin more updates.
     const work = isIdle
       ? null
-      : Promise.allSettled(runningWork).then(() => Promise.all(this.updates.pending));
+      : Promise.allSettled(runningWork).then(() => Promise.allSettled(pending()));
     return this.#calls.close(timeoutMs, release, work);
   }
 

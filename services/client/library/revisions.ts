@@ -1,6 +1,6 @@
 /** Implements `client.describeRevisions`. It splits a long list into requests that every node accepts. */
 import { DESCRIBED_REVISIONS_MAX } from '#core/api/sizes.js';
-import { callMethod } from './call-method.js';
+import { asOneCall, callMethod } from './call-method.js';
 import type { Calls } from './calls.js';
 import { hasCode } from './error.js';
 import { toWireBytes } from './requests.js';
@@ -30,9 +30,10 @@ export async function readStamps(
   wanted: readonly RevisionKey[],
   options: CallOptions,
 ): Promise<RevisionStamps> {
+  const shared = asOneCall(calls, options);
   const stamps: RevisionStamp[] = [];
   const describe = (revisions: WireRevision[]) =>
-    callMethod(calls, 'DescribeRevisions', { revisions }, options);
+    callMethod(calls, 'DescribeRevisions', { revisions }, shared);
   for (let start = 0; ;) {
     const revisions = sliceBatch(wanted, start);
     const { response, metadata } = await describe(revisions).catch((error: unknown) => {

@@ -44,14 +44,19 @@ export class Watch implements Watcher {
   /** Resumes a call of `next` that waits for a message. */
   #wake: () => void = () => undefined;
 
-  /** Begins at once. Throws a `TypeError` for a wrong selector. */
-  constructor(calls: Calls, selector: KeySelector, options: WatchOptions) {
+  /** Begins at once. Throws a `TypeError` for a wrong selector. `loginSignal` ends the wait for a new login. */
+  constructor(
+    calls: Calls,
+    selector: KeySelector,
+    options: WatchOptions,
+    loginSignal = calls.closing,
+  ) {
     const request = encodeWatch(selector, options);
     // Many watches may share a signal, and Node warns of more than ten listeners on one signal.
     this.#signal = options.signal && AbortSignal.any([options.signal]);
     if (this.#signal?.aborted === true) this.#stop();
     else this.#signal?.addEventListener('abort', this.#stop);
-    void this.#run(calls, request);
+    void this.#run(calls, request, loginSignal);
     if (!calls.hasEverConnected && this.#outcome === null) void this.#failUnlessConnected(calls);
   }
 
@@ -67,7 +72,7 @@ export class Watch implements Watcher {
     this.#finish(calls.explainTimeout(new RelevoError('timeout', 'not-done', text)));
   }
 
-  async #run(calls: Calls, request: Uint8Array): Promise<void> {
+  async #run(calls: Calls, request: Uint8Array, loginSignal: AbortSignal): Promise<void> {
     // A watch that begins after `close` must throw, or a loop that watches again would spin for ever.
     const isClosing = (): boolean => calls.closing.aborted;
     const wasOpenAtStart = !isClosing();
@@ -79,7 +84,7 @@ export class Watch implements Watcher {
         follow,
         /* loginsMax */ Infinity,
         /* timeoutMs */ Infinity,
-        calls.closing,
+        loginSignal,
       ) ?? follow());
       this.oldestRevision = decodeResponse(WatchResponse, result).compactRevision;
       this.#finish(compactedError(this.oldestRevision));

@@ -25,6 +25,8 @@ export const EVENTS = [
   'close waits for a job',
   'close gives up a job',
   'close before the first connection',
+  'login renewed during close',
+  'connect fails in the login',
 ] as const;
 
 export type LibraryEvent = (typeof EVENTS)[number];

@@ -11,15 +11,19 @@ export type Setup = 'right' | 'wrong endpoint' | 'wrong password';
 
 /** A program that is `finishing` begins nothing new. `deadline` is the latest one of its calls of `close`. */
 type Phase =
-  | { readonly name: 'working' | 'finishing' | 'closed' }
-  | { readonly name: 'closing'; readonly deadline: number };
+  | { readonly name: 'working' | 'finishing' }
+  | { readonly name: 'closing' | 'closed'; readonly deadline: number };
 
 const SAYS_NOT_DONE = /nothing (happened|was written)|was not (updated|won)/;
 const SAYS_UNKNOWN = /may have (happened|been (updated|applied))|not known/;
 
 const CLOSE_TIMEOUTS_MS = [0, 30, 1_000, 5_000, Infinity, Infinity];
+/** The session looks for expired calls every 5 ms, and timers round up. */
+export const LATE_MS_MAX = 8;
 /** A candidate that gives up may take a second to withdraw. */
-const LATE_MS_MAX = 1_100;
+const WITHDRAW_MS_MAX = 1_100;
+/** `close` ends these calls at once. It must wait for all others. */
+const WAITS = ['lock', 'tryLock', 'campaign', 'watch', 'observe'];
 /** Timers count whole milliseconds. */
 const ROUNDING_MS = 2;
 
@@ -79,13 +83,17 @@ export class Program {
     return random.chance(0.7) ? { timeoutMs: ms } : { signal: AbortSignal.timeout(ms) };
   }
 
-  /** Makes a call that must settle within `limitMs`. Resolves with its result or its error. */
+  /** Makes a call that must settle within `limitMs`, and at its `signal`. Resolves with its result or its error. */
   async call<Result>(
     name: string,
     limitMs: number,
     start: () => Promise<Result>,
+    signal?: AbortSignal,
   ): Promise<Result | RelevoError> {
     const { host, world } = this;
+    const isAwaited = this.isOpen && !WAITS.includes(name);
+    let abortedAt = Infinity;
+    signal?.addEventListener('abort', () => (abortedAt = world.now));
     const call = { name };
     const beganAt = world.now;
     this.pending.add(call);
@@ -101,31 +109,40 @@ export class Program {
       // A message may name the real host, so it is not part of the hash.
       world.trace.detail(world.now, host.name, () => error.message);
       this.#checkError(name, error, beganAt);
+      if (isAwaited && error.code === 'closed') this.#checkDropped(name);
       return error;
     } finally {
       this.pending.delete(call);
       const tookMs = world.now - beganAt;
-      const isInTime = tookMs <= limitMs + LATE_MS_MAX || !host.isPunctual;
-      this.check('a call keeps its timeout', isInTime, `${name} took ${tookMs} of ${limitMs} ms`);
+      const lateMsMax = WAITS.includes(name) ? WITHDRAW_MS_MAX : LATE_MS_MAX;
+      const keeps = (endsAt: number): boolean =>
+        world.now <= endsAt + lateMsMax || !host.isPunctual;
+      this.check(
+        'a call keeps its timeout',
+        keeps(beganAt + limitMs),
+        `${name} took ${tookMs} of ${limitMs} ms`,
+      );
+      this.check('a call keeps its signal', keeps(abortedAt), `${name} took ${tookMs} ms`);
     }
   }
 
   /** Like `call`, for a lock, a campaign or a watch. These have no default timeout once the client has connected. */
   async wait<Result>(
     name: string,
-    { timeoutMs }: CallOptions,
+    { timeoutMs, signal }: CallOptions,
     start: () => Promise<Result>,
   ): Promise<Result | RelevoError> {
     const { host } = this;
     const hadConnected = host.connections > 0;
-    const watchdog = host.startTimer((timeoutMs ?? this.timeoutMs) + LATE_MS_MAX, () => {
+    const watchdog = host.startTimer((timeoutMs ?? this.timeoutMs) + WITHDRAW_MS_MAX, () => {
       this.check('no wait hides a wrong setup', host.connections > 0 || !host.isPunctual, name);
     });
     watchdog.unref();
 
-    // The timeout of `lock` does not cover its job.
-    const limitMs = name === 'lock' ? Infinity : (timeoutMs ?? Infinity);
-    const result = await this.call(name, limitMs, start);
+    // The timeout and the signal of `lock` do not cover its job.
+    const result = await (name === 'lock'
+      ? this.call(name, Infinity, start)
+      : this.call(name, timeoutMs ?? Infinity, start, signal));
     watchdog.clear();
     if (!(result instanceof RelevoError) || timeoutMs !== undefined) return result;
 
@@ -141,9 +158,9 @@ export class Program {
   }
 
   /** Some programs close twice, as from a signal handler and from `finally`. */
-  closeAfter(ms: number): void {
+  closeAfter(ms: number, timeoutsMs = CLOSE_TIMEOUTS_MS): void {
     const { host, random } = this;
-    const close = (): Promise<void> => this.#close(random.pick(CLOSE_TIMEOUTS_MS));
+    const close = (): Promise<void> => this.#close(random.pick(timeoutsMs));
     host.spawn(ms, close);
     if (random.chance(0.5)) host.spawn(ms + random.exponential(50), close);
   }
@@ -160,13 +177,20 @@ export class Program {
     await this.call(`close(${timeoutMs})`, Infinity, () => this.client.close(timeoutMs));
     if (this.#phase.name !== 'closing') return;
     const leftMs = this.#phase.deadline - host.clock;
-    this.#phase = { name: 'closed' };
+    this.#phase = { ...this.#phase, name: 'closed' };
     if (!host.isPunctual) return;
 
     const hasJob = this.jobs.size > 0;
     this.check('close waits for the jobs', !hasJob || leftMs < ROUNDING_MS, `${leftMs} ms early`);
     this.check('close keeps its timeout', leftMs > -ROUNDING_MS, `${-leftMs} ms late`);
     if (hadJob) world.note(hasJob ? 'close gives up a job' : 'close waits for a job');
+  }
+
+  /** A call that began before `close` has failed with `closed`. */
+  #checkDropped(name: string): void {
+    if (!('deadline' in this.#phase) || !this.host.isPunctual) return;
+    const leftMs = this.#phase.deadline - this.host.clock;
+    this.check('close waits for the calls', leftMs < ROUNDING_MS, `${name}, ${leftMs} ms early`);
   }
 
   #checkError(name: string, { code, outcome, message }: RelevoError, beganAt: number): void {
@@ -185,6 +209,8 @@ export class Program {
   #inspect(): void {
     const { token, peer } = this.client;
     if (this.#token !== undefined && token !== this.#token) this.world.note('login renewed');
+    if (this.phase === 'closing' && token !== this.#token)
+      this.world.note('login renewed during close');
     this.#token = token;
     this.#connectedAt = peer === null ? Math.min(this.#connectedAt, this.world.now) : Infinity;
 

@@ -3,9 +3,11 @@
  * programs must finish their calls without the help of `close`, and their watches and mirrors must catch up.
  */
 import process from 'node:process';
+import { RelevoError } from '#services/client/library/error.js';
 import { Administrator } from '#simulator/cluster/etcd-api/administrator.js';
 import { Trace } from '#simulator/cluster/index.js';
 import { PropertyBroken } from '#simulator/cluster/invariants/index.js';
+import { connectRepeatedly } from './connects.js';
 import { ProgramFaults } from './faults.js';
 import { mirror, watch } from './followers.js';
 import { Host } from './host.js';
@@ -23,6 +25,8 @@ export interface LibraryResult {
 }
 
 const PROGRAMS = 5;
+/** Each of these is the last call of one further, small program. Only the faults of the cluster reach such a script. */
+const SCRIPTS = ['put', 'put', 'increment', 'timeToLive', 'history'] as const;
 /** Above the numbers of the simulator's own processes. */
 const FIRST_HOST = 200;
 /** A few of the longest timeouts in a row. */
@@ -72,6 +76,13 @@ class Run {
     const hosts = Array.from({ length: PROGRAMS }, (_, at) => this.#createHost(at + 1));
     const faults = new ProgramFaults(new Host(world, FIRST_HOST, 'faults'), hosts);
     if (!world.isFaultless) faults.begin();
+    let lastHost = FIRST_HOST + PROGRAMS;
+    for (const [at, lastCall] of SCRIPTS.entries()) {
+      const host = new Host(world, ++lastHost, `script${at + 1}`);
+      host.spawn(0, () => this.#runScript(new Program(host, 'right'), lastCall));
+    }
+    const visitor = new Host(world, ++lastHost, 'visitor');
+    visitor.spawn(0, () => connectRepeatedly(visitor));
     await world.advance(world.plan.faultsMs);
 
     for (const program of this.#programs) program.finish();
@@ -135,6 +146,29 @@ class Run {
 
     if (program.setup !== 'right' || random.chance(0.4))
       program.closeAfter(random.below(random.chance(0.15) ? 50 : 8_000));
+  }
+
+  /** A script is idle while its login may end. Then it begins its last call, and closes without waiting for it. */
+  async #runScript(program: Program, lastCall: (typeof SCRIPTS)[number]): Promise<void> {
+    const { client, host, random, timeoutMs } = program;
+    const key = `last-run/${host.name}`;
+    this.#programs.push(program);
+
+    // The first two calls share a login, and one of them may give up.
+    const signal = AbortSignal.timeout(random.integer(3, 1_000));
+    const [, put] = await Promise.all([
+      program.call('get', timeoutMs, () => client.get(key, { signal }), signal),
+      program.call('put', timeoutMs, () => client.put(key, '', { ttl: 3_600 })),
+    ]);
+    // This counts as a call, so that the run does not end before the script.
+    await program.call('sleep', Infinity, () => host.wait(random.between(2_000, 6_000)));
+
+    program.closeAfter(random.below(3), [1_000, Infinity]);
+    if (lastCall === 'put' || lastCall === 'increment')
+      await this.#writes.make(program, undefined, lastCall);
+    // Both reads need several requests. For a missing key, `history` needs `setInterval`, which is not simulated.
+    else if (!(put instanceof RelevoError))
+      await program.call<unknown>(lastCall, timeoutMs, () => client[lastCall](key, { timeoutMs }));
   }
 
   /** Runs the world until `leftOf` lists nothing for any program. */

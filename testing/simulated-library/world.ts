@@ -109,7 +109,7 @@ function planOf(seed: number): Plan {
     strikeEveryMs: 8_000,
     fixed: {
       faultsMs: 10_000,
-      hasUsers: random.chance(0.35),
+      hasUsers: random.chance(0.5),
       hasEpochs: true,
       spares: 0,
       clients: 0,

@@ -31,17 +31,20 @@ export class Writes {
   constructor(private readonly world: LibraryWorld) {}
 
   /** Makes a random write. After an unknown outcome, it may follow the advice, and repeat the write under its id. */
-  async make(program: Program, lock?: HeldLock): Promise<void> {
+  async make(program: Program, lock?: HeldLock, wantedKind?: Kind): Promise<void> {
     const { random } = program;
-    const kind = random.pick<Kind>(['put', 'increment', 'update']);
+    const kind = wantedKind ?? random.pick<Kind>(['put', 'increment', 'update']);
     const write: Write = { mark: `#${this.#writes.length}`, lock, outcome: 'unknown' };
     this.#writes.push(write);
 
     const attempt = async (requestId?: string): Promise<RelevoError | null> => {
       const options = { ...program.drawOptions(), lock, ...(requestId && { requestId }) };
       const limitMs = options.timeoutMs ?? program.timeoutMs;
-      const result = await program.call(`${kind} ${write.mark}`, limitMs, () =>
-        send(program, kind, write.mark, options),
+      const result = await program.call(
+        `${kind} ${write.mark}`,
+        limitMs,
+        () => send(program, kind, write.mark, options),
+        options.signal,
       );
       return result instanceof RelevoError ? result : null;
     };

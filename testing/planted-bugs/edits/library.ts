@@ -135,6 +135,55 @@ const EDITS: readonly Edit[] = [
     wrong: 'this.#pairs.set(id, previous ?? change.pair);',
     symptom: 'a mirror equals the store',
   },
+  {
+    name: 'connect ignores its signal during the login',
+    file: 'services/client/library/relevo.ts',
+    right: 'timeoutUntil(endsAt), signal }',
+    wrong: 'timeoutUntil(endsAt) }',
+    symptom: 'connect keeps its signal',
+  },
+  {
+    name: 'the login of connect gets a timeout of its own',
+    file: 'services/client/library/relevo.ts',
+    right: 'timeoutMs: timeoutUntil(endsAt), ',
+    wrong: '',
+    symptom: 'connect keeps its timeout',
+  },
+  {
+    name: 'a failed connect keeps its connection',
+    file: 'services/client/library/relevo.ts',
+    right: 'this.#calls.abort();',
+    wrong: '',
+    symptom: 'connect leaves nothing',
+  },
+  {
+    name: 'a call ignores its signal during a login',
+    file: 'services/client/library/login-queue.ts',
+    right: "signal?.addEventListener('abort', giveUp);",
+    wrong: '',
+    symptom: 'a call keeps its signal',
+  },
+  {
+    name: 'close refuses a call after its new login',
+    file: 'services/client/library/calls.ts',
+    right: 'attempt.hasBegun = hasBegun;',
+    wrong: '',
+    symptom: 'close waits for the calls',
+  },
+  {
+    name: 'close refuses the second request of a call',
+    file: 'services/client/library/keyspace.ts',
+    right: 'asOneCall(this.locks.calls, options)',
+    wrong: 'options',
+    symptom: 'close waits for the calls',
+  },
+  {
+    name: 'close does not wait for a history',
+    file: 'services/client/library/relevo.ts',
+    right: 'this.#histories.add(history);',
+    wrong: '',
+    symptom: 'close waits for the calls',
+  },
 ];
 
 export const LIBRARY_EDITS = EDITS.map((edit): Edit => ({

@@ -24,6 +24,11 @@ async function logIn(calls: Calls, user: User, options: CallOptions): Promise<st
     return (await callMethod(calls, 'Authenticate', user, options, WITHOUT_LOGIN)).response.token;
   } catch (error) {
     if (hasCode(error, 'auth-disabled')) return undefined;
+    if (hasCode(error, 'cancelled')) {
+      const text =
+        'the login was cancelled before a leader had answered it; check the nodes with `relevo cluster`';
+      throw new RelevoError('cancelled', 'not-done', text);
+    }
     throw asNotDone(error, 'the client could not log in');
   }
 }

@@ -82,6 +82,12 @@ test.each([
   }),
 );
 
+test('a cancelled connect says that it has waited for a leader to log in', () =>
+  withSteppedClock(async () => {
+    const connecting = connect({ signal: abortAfter(1.5 * DELAY_MS) });
+    await expect(connecting).rejects.toThrow('the login was cancelled before a leader');
+  }));
+
 test('a call that is cancelled does not fail the others that wait for the same new login', () =>
   withSteppedClock(async () => {
     const relevo = await connect();

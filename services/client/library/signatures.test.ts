@@ -95,6 +95,7 @@ test.each<[string, unknown[], string]>([
   ['cas', ['a', 'b'], 'value has to be text'],
   ['increment', ['a', 0.5], 'by has to be a whole number'],
   ['increment', ['a', '1'], 'by has to be a whole number'],
+  ['range', [{ prefix: 'a/' }, { limit: 9, offset: 9 }], 'docs/clients.md#a-long-list-in-pages'],
   ['update', ['a', () => 'b', { requestId: '7:9' }], 'has no field requestId'],
   ['update', ['a', () => 1, { lock: null }], 'lock has to be a lock'],
   ['lock', ['a', {}, () => undefined], 'options has to be an object'],

@@ -123,6 +123,19 @@ const KEY_OR_SELECTOR: Check = (value) => {
   return ` ends with a slash; write { prefix: ${quoted} } for all keys with this prefix, or { key: ${quoted} } for this one key`;
 };
 
+/** The options with which other libraries ask for the next page. */
+const PAGING_FIELDS = ['offset', 'skip', 'page', 'cursor', 'after', 'startAfter', 'start', 'from'];
+
+function withPagingAdvice(check: Check): Check {
+  return (value) => {
+    const problem = check(value);
+    const field =
+      problem !== null && isObject(value) && PAGING_FIELDS.find((name) => name in value);
+    if (typeof field !== 'string') return problem;
+    return ` has no field ${field}; the next page is the range { key, end } that begins after the last key: copy the loop in docs/clients.md#a-long-list-in-pages`;
+  };
+}
+
 /** Refuses a range with an empty start, which may be a variable that was not set. */
 function forDeletion(check: Check): Check {
   return (value) => {
@@ -196,7 +209,9 @@ export const KEYS_SIGNATURES = {
   getWithMeta: { key: DATA, options: READ_OPTIONS },
   range: {
     selector: SELECTOR,
-    options: options<Api.RangeOptions>({ ...READ_FIELDS, ...RANGE_FIELDS, onPart: ANY }),
+    options: withPagingAdvice(
+      options<Api.RangeOptions>({ ...READ_FIELDS, ...RANGE_FIELDS, onPart: ANY }),
+    ),
   },
   delete: {
     selector: forDeletion(KEY_OR_SELECTOR),

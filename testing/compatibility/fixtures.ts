@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { Store } from '#core/kv/index.js';
+import { Store, type Applied } from '#core/kv/index.js';
 import type { Entry } from '#core/raft/index.js';
 import { extractContent, parseBody } from '#core/storage/index.js';
 import { inspectDirectory } from '#services/client/cli/files/data-directory.js';
@@ -20,13 +20,15 @@ export const PASSWORD = 'fixture';
 export const withoutComments = (text: string): string =>
   text.replace(/^# (with a lease|until \S+): |^#.*\n/gm, '');
 
+/** Returns the result of the entry's command, or null if it has none. */
 export function applyEntry(
   store: Store,
   { index, body }: { index: number; body: Entry['body'] | null },
-): void {
-  if (body?.kind === 'command') store.apply(index, body.text);
-  else if (body?.kind === 'membership') store.applyMembership(index, body);
-  else store.skip(index);
+): Applied | null {
+  if (body?.kind === 'command') return store.apply(index, body.text);
+  if (body?.kind === 'membership') return store.applyMembership(index, body);
+  store.skip(index);
+  return null;
 }
 
 /** Applies the entries of a data directory that `store` lacks, up to the index `last`. */

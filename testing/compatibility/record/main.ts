@@ -27,6 +27,7 @@ import { until } from '#tools/cluster/index.js';
 import { outputOf, spawnRelevo } from '../../end-to-end/command.js';
 import { REPOSITORY } from '../../fault-injection/repository.js';
 import { createCluster, FIXTURES, hashFolder, PASSWORD, replayLog } from '../fixtures.js';
+import { listLogs, LOGS } from '../recorded-log.js';
 import { KEY_TTL_MS, SampleLog } from './sample-log.js';
 
 const target = join(FIXTURES, PROGRAM.release);
@@ -62,6 +63,7 @@ try {
   cpSync(directory, join(output, 'node'), { recursive: true });
   const store = replayLog(directory);
   writeFileSync(join(output, 'state.jsonl'), `${[...store.lines()].join('\n')}\n`);
+  for (const name of listLogs(LOGS)) cpSync(join(LOGS, name), join(output, 'logs', name));
   const buf = ['node_modules/@bufbuild/buf/bin/buf', 'build', '--exclude-source-info'];
   execFileSync(process.execPath, [...buf, '-o', join(output, 'protocol.binpb')], {
     cwd: REPOSITORY,

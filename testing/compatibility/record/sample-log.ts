@@ -238,13 +238,12 @@ export class SampleLog {
       },
     ];
     for (const operation of operations) this.#write(operation, session);
-    this.#write({
-      kind: 'modify',
-      key: `${prefix}token`,
-      value: 'ends',
-      ttlMs: 1,
-      lease: 0,
-      compares: [],
+    for (const key of [`${prefix}token`, `${prefix}claim`])
+      this.#write({ kind: 'modify', key, value: 'ends', ttlMs: 1, lease: 0, compares: [] });
+    this.#add({
+      kind: 'expire-key',
+      key: `${prefix}claim`,
+      timeMs: this.#startMs + this.#nextIndex,
     });
     this.#add({
       kind: 'expire-keys',

@@ -245,6 +245,13 @@ describe('the archive', () => {
       expect((await client.get('app/late'))?.text).toBe('good');
     });
 
+    test('undo from an archive says why a key with a time to live does not come back', async () => {
+      const written = await client.put('timed/key', 'x', { ttl: 600 });
+      await bench.untilArchived(await client.delete('timed/key'));
+      const line = `undo --prefix timed/ --since ${written.revision + 1} --archive ARCHIVE --yes`;
+      expect((await bench.run(line)).err).toContain('had a lease or a time to live');
+    });
+
     test('undo reads the archive of another cluster only if its life is named', async () => {
       await bench.untilArchived(await client.delete('app/m'));
       await bench.stop();

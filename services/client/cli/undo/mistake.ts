@@ -85,15 +85,19 @@ async function* refuseEmpty(
   scope: Scope,
   state: AsyncIterable<Entry>,
 ): SortedEntries {
-  let isEmpty = true;
+  let [hasKey, hasLastingKey] = [false, false];
   for await (const entry of state) {
-    if (!hasLease(entry)) isEmpty = false;
+    hasKey = true;
+    hasLastingKey ||= !hasLease(entry);
     yield entry;
   }
-  if (!isEmpty) return;
-  const hint = 'key' in scope ? ' A prefix needs --prefix.' : '';
+  if (hasLastingKey) return;
+  const problem = hasKey
+    ? 'each such key had a lease or a time to live at that moment, and an undo leaves those alone'
+    : 'no such key existed at that moment';
+  const hint = 'key' in scope && !hasKey ? ' A prefix needs --prefix.' : '';
   throw new PreconditionFailed(
-    `no such key existed at that moment, so this could only delete keys.${hint} To choose a revision: ${formatUndo(invocation, [], scope)}`,
+    `${problem}, so this could only delete keys.${hint} To choose a revision: ${formatUndo(invocation, [], scope)}`,
   );
 }
 

@@ -6,7 +6,7 @@ import type { NodeId, Raft } from '#core/raft/index.js';
 import type { Applier } from './apply/applier.js';
 import type { NodeHealth } from './health/node-health.js';
 import { checkOrigin, type Directory, type Members } from './members.js';
-import { checkMembership, type PeerRefusal } from './removal.js';
+import { adviseNonMember, checkMembership, type PeerRefusal } from './removal.js';
 import type { ReplicaConfig } from './replica-config.js';
 
 interface NodeModules {
@@ -46,20 +46,26 @@ export class PeerPolicy {
    * Returns why a peer is refused because it is not a member, or null. The answer changes with time, also for an open
    * stream.
    */
-  checkMembership(peer: NodeId, address = ''): PeerRefusal | null {
-    return checkMembership(
-      this.#node.raft,
-      this.#node.health.contactProblem === null,
-      peer,
-      address,
-    );
+  checkMembership(peer: NodeId): PeerRefusal | null {
+    return checkMembership(this.#node.raft, this.#node.health.contactProblem === null, peer);
   }
 
   /** Returns why a peer may not open a stream with this greeting, or null if the peer is accepted. */
-  checkGreeting(peer: NodeId, greeting: Directory & { address?: string }): PeerRefusal | null {
+  checkGreeting(
+    peer: NodeId,
+    greeting: Directory & { name?: string; address?: string },
+  ): PeerRefusal | null {
     const message = this.checkDirectory(peer, greeting);
     if (message !== null) return { message, isRemoval: false };
-    return this.checkMembership(peer, greeting.address);
+    const refusal = this.checkMembership(peer);
+    if (refusal === null) return null;
+    const { raft, members, applier } = this.#node;
+    const remedy = adviseNonMember(
+      members.describe(applier.store, raft.membership),
+      peer,
+      greeting,
+    );
+    return { ...refusal, message: `${refusal.message}; ${remedy}` };
   }
 
   /** The leader's message if this node was removed from the cluster, or null. The process must then stop. */

@@ -11,14 +11,16 @@ import {
   until,
   type Answered,
 } from '../fixture.js';
+import { changeSettings, wipe } from '../processes.js';
 
 const KEYS = Array.from({ length: 200 }, (_, n) => `key-${n}`);
 
 /** The cluster of the running test. */
 let cluster: Cluster;
 
-const member = (...words: string[]): Promise<Answered> =>
-  relevo(['member', ...words, '--endpoints', cluster.endpoints.join()]);
+const run = (...words: string[]): Promise<Answered> =>
+  relevo([...words, '--endpoints', cluster.endpoints.join()]);
+const member = (...words: string[]): Promise<Answered> => run('member', ...words);
 
 /** The members as `id role`. */
 async function roles(): Promise<string[]> {
@@ -51,6 +53,23 @@ async function wipeAndReplace(node: ClusterNode): Promise<void> {
   await cluster.start(node.name);
   await logged(node, `its disk was wiped or swapped.*relevo member replace ${node.id}`);
   expect(await member('replace', String(node.id))).toMatchObject({ status: 0 });
+}
+
+/** Removes a wiped node, adds its address under a new id as etcdctl does, and returns the doctor's advice. */
+async function addAgainAs(id: number, node: ClusterNode): Promise<string> {
+  await cluster.kill(node.name);
+  wipe(node);
+  await outputOf(member('remove', node.name));
+  await outputOf(member('add', `${id}=${node.address}/${node.peerPort}`));
+  await cluster.start(node.name);
+  await logged(node, `expects node ${id} at its address`);
+  let advice = '';
+  await until('the doctor has the advice', async () => {
+    advice = (await run('doctor')).out;
+    return advice.includes(`expects node ${id} at its address`);
+  });
+  expect(advice).not.toContain('Use the same list');
+  return advice;
 }
 
 /** Hands the leadership to `leader`, and starts `away`, which has to catch up. */
@@ -147,6 +166,27 @@ describe('members', () => {
     await cluster.start(added.name);
     expect(await member('promote', String(added.id))).toMatchObject({ status: 0 });
     await returnsTo(added, away);
+  });
+
+  test('a node that was added again under a new id joins by each of the two printed remedies', async () => {
+    ({ cluster } = await ownCluster({}));
+    const cy = cluster.node('cy');
+    const [, commands = ''] =
+      /and run: (relevo member remove .*)/.exec(await addAgainAs(7001, cy)) ?? [];
+    for (const command of commands.split(' && '))
+      await outputOf(run(...command.split(' ').slice(1)));
+    expect(await roles()).toEqual(cluster.nodes.map(({ id }) => `${id} voter`));
+
+    const [, settings = ''] =
+      /Restart it with (.*?), and an empty/.exec(await addAgainAs(7002, cy)) ?? [];
+    await cluster.stop(cy.name);
+    wipe(cy);
+    const pairs = [...settings.matchAll(/(\w+)=(\S+)/g)].map(
+      ([, name = '', value = '']) => [name, value] as const,
+    );
+    changeSettings(cy, Object.fromEntries(pairs));
+    await cluster.start(cy.name);
+    expect(await outputOf(member('promote', '7002'))).toContain('7002\tcy\tvoter');
   });
 
   test('a voter is not removed if writes would stop', async () => {

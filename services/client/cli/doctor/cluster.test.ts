@@ -2,7 +2,7 @@ import type { NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import { evaluateHealth, unknownNodeState } from '#runtime/rpc/admin/admin.js';
 import { parseNodeList } from '#runtime/config/index.js';
 import type { Answer } from './answer.js';
-import { checkHealth } from './cluster.js';
+import { checkHealth, checkNonMembers } from './cluster.js';
 import { checkHistory } from './history.js';
 import { combineNodeViews, currentNodes } from './membership.js';
 
@@ -69,6 +69,23 @@ test('after a replacement, the doctor checks the new node and not the removed on
     currentNodes({ clusterName, nodes }, answers).map(({ host }) => host);
   expect(hosts('shop')).toEqual(['bob', 'dee']);
   expect(hosts('other')).toEqual(['ada', 'bob']);
+});
+
+test('the doctor does not advise to add a node at the address of a member', () => {
+  const state = unknownNodeState(4, '');
+  const node = { state, address: 'cy:6787', connected: false, silentMs: 0, reads: 0, writes: 0 };
+  const view = {
+    clusterId: 'c',
+    servedBy: 'ada',
+    queued: 0,
+    clockMs: 0,
+    ...evaluateHealth([node]),
+  };
+  const findings = checkNonMembers({ ...view, nonMembers: '3=cy:6787,5=eve:6787' }, String);
+  expect(findings.map(({ remedy }) => remedy)).toEqual([
+    'the cluster expects node 4 there; the log of node 3 names the settings to use',
+    'stop it, or add it with `member add 5=eve:6787` and `member promote 5`',
+  ]);
 });
 
 type Report = Partial<NodeState> & { readonly clusterId: string };

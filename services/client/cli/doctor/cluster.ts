@@ -86,7 +86,7 @@ export function checkHealth(view: ClusterView): Finding[] {
   const unhealthy = nodes
     .filter(({ problem }) => problem !== '')
     .map(({ state, address, problem, problemText }) =>
-      createFinding(`node ${state?.name || address}`, problem, problemText),
+      createFinding(`node ${state?.name || address || state?.nodeId}`, problem, problemText),
     );
 
   const leader = nodes.find(({ state, problem }) => {
@@ -114,7 +114,7 @@ export function checkHealth(view: ClusterView): Finding[] {
  * command line for some arguments.
  */
 export function checkNonMembers(
-  { nonMembers, conflict }: ClusterView,
+  { nodes, nonMembers, conflict }: ClusterView,
   format: (words: string) => string,
 ): Finding[] {
   // A node with the data of another cluster must not be added.
@@ -122,10 +122,14 @@ export function checkNonMembers(
   return (parseNodeList(nonMembers) ?? []).map((node) => {
     const add = format(`member add ${shellQuote(formatNodeList([node]))}`);
     const promote = format(`member promote ${node.id}`);
+    const address = endpointText(node.host, node.port);
+    const expected = nodes.find((each) => each.address === address)?.state;
     return badFinding(
       `node ${node.id}`,
-      `it runs at ${endpointText(node.host, node.port)}, but it is not a member, so it gets no data`,
-      `stop it, or add it with \`${add}\` and \`${promote}\``,
+      `it runs at ${address}, but it is not a member, so it gets no data`,
+      expected === undefined
+        ? `stop it, or add it with \`${add}\` and \`${promote}\``
+        : `the cluster expects node ${expected.nodeId} there; the log of node ${node.id} names the settings to use`,
     );
   });
 }

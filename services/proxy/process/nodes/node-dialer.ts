@@ -154,12 +154,20 @@ export class NodeDialer {
       this.#events.state(state);
       return;
     }
-    const ours = shortenNodeList(this.#options.config.nodeList);
-    const theirs = shortenNodeList(state.members);
+    const remedy = this.#adviseOnOtherNode(state);
     this.#reject(
-      `${this.#address} is node ${this.#unexpectedNodeId}, not node ${this.#nodeId}; NODES is ${ours} on the ` +
-        `proxy, but ${theirs} on that node. Use the same list, in the same order, on all hosts`,
+      `${this.#address} is node ${this.#unexpectedNodeId}, not node ${this.#nodeId}; ${remedy}`,
     );
+  }
+
+  #adviseOnOtherNode({ problem, problemText, members }: NodeState): string {
+    // The other nodes know the members better than NODES does, and their refusal has the remedy.
+    if (problem === 'refused') return problemText;
+    const ours = shortenNodeList(this.#options.config.nodeList);
+    const theirs = shortenNodeList(members);
+    if (ours === theirs)
+      return 'the members were changed; `relevo member list` shows the ids for NODE_ID and NODES';
+    return `NODES is ${ours} on the proxy, but ${theirs} on that node. Use the same list, in the same order, on all hosts`;
   }
 
   #onLost(message: string, isRejection: boolean, isTimeout = false): void {

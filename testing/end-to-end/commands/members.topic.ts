@@ -189,6 +189,24 @@ describe('members', () => {
     expect(await outputOf(member('promote', '7002'))).toContain('7002\tcy\tvoter');
   });
 
+  test('a learner that has lost its disk is replaced too', async () => {
+    ({ cluster } = await ownCluster({}));
+    const learner = await cluster.addNode();
+    await outputOf(member('add', `${learner.id}=${learner.address}`));
+    await cluster.start(learner.name);
+    await until('its directory is recorded', async () =>
+      (await outputOf(member('list'))).includes(learner.name),
+    );
+    await cluster.kill(learner.name);
+    wipe(learner);
+    await cluster.start(learner.name);
+    await until('it is refused', async () =>
+      (await cluster.status()).nodes.some(({ problem }) => problem === 'refused'),
+    );
+    await outputOf(member('replace', learner.name, '--wait', '60s'));
+    expect(await roles()).toContain(`${learner.id} voter`);
+  });
+
   test('a voter is not removed if writes would stop', async () => {
     ({ cluster } = await sharedCluster({ electionTimeout: '2000-3000ms' }));
     const [one = '', other = ''] = await followersOf(cluster);

@@ -195,12 +195,33 @@ describe('replace', () => {
 
   test('continues where an interrupted run has stopped', async () => {
     members = [member(1, 'ada'), member(3, 'cy')];
-    await world.run('member', 'replace', '2');
+    const { err } = await world.run('member', 'replace', '2');
     expect(asked).toEqual(['add 2', 'promote 2']);
+    expect(err).toMatch(/^node 2 is not a member\..* as a learner\. .*: relevo member remove 2\n/);
     asked = [];
     members = [member(1, 'ada'), member(2, '', { learner: true }), member(3, 'cy')];
     await world.run('member', 'replace', '2');
     expect(asked).toEqual(['promote 2']);
+  });
+
+  test('refuses an id that the cluster has skipped, and continues with any other', async () => {
+    members = [member(6787, 'ada'), member(6789, 'cy')];
+    world.members = () =>
+      Promise.resolve({ ...list(), firstVoters: [6787, 6788, 6789], nextId: 6791 });
+    const { exit, err } = await world.run('member', 'replace', '2');
+    expect({ exit, asked }).toEqual({ exit: 2, asked: [] });
+    expect(err).toMatch(/no member 2; the members are 6787 \(ada\), .*: relevo member add 2\n/);
+    for (const id of ['6788', '6790']) await world.run('member', 'replace', id);
+    expect(asked).toEqual(['add 6788', 'promote 6788', 'add 6790', 'promote 6790']);
+  });
+
+  test('begins anew for a learner that has lost its disk', async () => {
+    members.push(member(4, 'dot', { learner: true }));
+    const state = { ...unknownNodeState(4, 'dot'), problem: 'refused' };
+    const dot = { state, connected: true, silentMs: 0, reads: 0, writes: 0, address: '' };
+    world.cluster = { clusterId: 'shop-1f2e3d4c', servedBy: 'proxy', queued: 0, nodes: [dot] };
+    await world.run('member', 'replace', 'dot');
+    expect(asked).toEqual(['remove 4', 'add 4 10.0.0.4:2379', 'promote 4']);
   });
 
   test('ends with Ctrl+C while the node does not run', async () => {

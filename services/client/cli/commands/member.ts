@@ -158,7 +158,7 @@ async function update(invocation: Invocation, args: MemberArguments): Promise<Me
 
 /** The node of `replace`. Its state tells how far an interrupted run has come. */
 interface ReplacedNode {
-  readonly state: 'voter' | 'removed' | 'learner';
+  readonly state: 'member' | 'removed' | 'added';
   readonly id: number;
   readonly name: string;
   readonly address: string;
@@ -173,29 +173,58 @@ async function replace(invocation: Invocation, args: MemberArguments): Promise<M
     );
   }
 
-  const node = findReplacedNode(before, args.node);
+  const node = await findReplacedNode(invocation, before, args.node);
   switch (node.state) {
-    case 'voter':
+    case 'member':
       await changeMember(invocation, before, { action: 'remove', id: node.id });
       invocation.print.note(`${nameOf(before, node.id)}: removed`);
       return addAndPromote(invocation, before, node, args.waitMs);
     case 'removed':
+      // The cluster keeps no list of former members, so the id may be a typing error.
+      invocation.print.note(
+        `node ${node.id} is not a member. To continue an interrupted run, it is added as a learner. ` +
+          `If you meant another node, press Ctrl+C, and run: ${invocation.cli.command} member remove ${node.id}`,
+      );
       return addAndPromote(invocation, before, node, args.waitMs);
-    case 'learner':
+    case 'added':
       return promoteMember(invocation, node.id, args.waitMs);
   }
 }
 
-function findReplacedNode(list: MemberList, nameOrId: string): ReplacedNode {
+async function findReplacedNode(
+  invocation: Invocation,
+  list: MemberList,
+  nameOrId: string,
+): Promise<ReplacedNode> {
   const isMember = list.members.some((each) => hasNameOrId(each, nameOrId));
   const givenId = Number(nameOrId);
   // No member has ever had an id from `nextId` on, so such an id is a typing error.
   const mayBeOldId = Number.isInteger(givenId) && givenId >= 1 && givenId < list.nextId;
-  // The cluster forgets the name and the address of a removed node. The node reports them again when it connects.
-  if (!isMember && mayBeOldId) return { state: 'removed', id: givenId, name: '', address: '' };
+  if (!isMember && mayBeOldId) {
+    refuseSkippedId(invocation, list, givenId);
+    // The cluster forgets the name and the address of a removed node. The node reports them again when it connects.
+    return { state: 'removed', id: givenId, name: '', address: '' };
+  }
 
   const { id, name, address, learner } = findMember(list, nameOrId);
-  return { state: learner ? 'learner' : 'voter', id, name, address };
+  // A learner can lose its disk too. The others then refuse it, so it would never catch up.
+  const isAdded = learner && !(await isRefused(invocation, id));
+  return { state: isAdded ? 'added' : 'member', id, name, address };
+}
+
+/** The cluster counts on from its first voters. So with the ids 6787 to 6789, it has never given out the id 2. */
+function refuseSkippedId({ cli }: Invocation, list: MemberList, id: number): void {
+  if (list.firstVoters.includes(id) || list.firstVoters.every((first) => first < id)) return;
+  const known = list.members.map((each) => `${each.id} (${each.name || 'no name'})`);
+  throw new PreconditionFailed(
+    `there is no member ${id}; the members are ${known.join(', ')}. ` +
+      `If you chose this id yourself, and an interrupted run has removed it, continue with: ${cli.command} member add ${id}`,
+  );
+}
+
+async function isRefused(invocation: Invocation, id: number): Promise<boolean> {
+  const { nodes } = await invocation.status();
+  return nodes.some(({ state, problem }) => state?.nodeId === id && problem === 'refused');
 }
 
 /** The node is already removed, so an error must not say that nothing was changed. */

@@ -253,6 +253,8 @@ export interface NodeState {
   voters: number;
   /** The members as in NODES, ascending by id. A member without a known address is missing. */
   members: string;
+  /** The ids of those missing members, separated by commas. Absent if there is none. */
+  membersWithoutAddress?: string | undefined;
   release: string;
   dataBytes: number;
   /** The limit for `dataBytes`, or 0 if there is none yet. */

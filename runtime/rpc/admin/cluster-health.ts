@@ -121,7 +121,12 @@ function findLeadership(reports: readonly ReportedNode[]): Leadership | null {
   return { leader: first.leader, term, voters };
 }
 
-function checkConnection({ connected, silentMs, address }: ReportedNode): Problem | null {
+function checkConnection({ connected, silentMs, address, state }: ReportedNode): Problem | null {
+  if (!connected && address === '') {
+    const id = state?.nodeId ?? 0;
+    const message = `it has never started, and has no address; start it with NODE_ID=${id}, or run: relevo member remove ${id}`;
+    return { code: 'unreachable', message };
+  }
   const seconds = (silentMs / 1_000).toFixed(1);
   if (!connected) {
     const since = silentMs === 0 ? '' : ` for ${seconds} s`;

@@ -58,6 +58,7 @@ export function buildState(view: StatusView): NodeState {
     processId,
     voters: voters.length,
     members: formatMembers(view),
+    membersWithoutAddress: formatMembersWithoutAddress(view),
     release: PROGRAM.release,
     problem: problem?.code ?? '',
     problemText: problem?.message ?? '',
@@ -120,6 +121,14 @@ function formatMembers({ raft, members, store }: StatusView): string {
       return address === undefined ? [] : [`${node}=${address}`];
     })
     .join(',');
+}
+
+/** Only a learner can lack an address, because a node reports its address before it can be promoted. */
+function formatMembersWithoutAddress({ raft, members, store }: StatusView): string | undefined {
+  const { learners } = raft.membership;
+  return (
+    learners.filter((node) => members.addressesOf(store, node).length === 0).join() || undefined
+  );
 }
 
 /** Returns the status with at most `entriesMax` of the newest log entries. `now` is the clock of the replica, in ms. */

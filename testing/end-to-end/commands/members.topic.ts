@@ -207,6 +207,20 @@ describe('members', () => {
     expect(await roles()).toContain(`${learner.id} voter`);
   });
 
+  test('cluster and doctor show a member that has no address, and how to remove it', async () => {
+    ({ cluster } = await ownCluster({ nodes: 1 }));
+    await outputOf(member('add', '7'));
+    await until('cluster lists it', async () =>
+      /^node 7\tunreachable/m.test((await run('cluster')).out),
+    );
+    expect((await run('doctor')).out).toMatch(
+      /node 7: .* never started.* relevo member remove 7\n/,
+    );
+
+    await outputOf(member('remove', '7'));
+    await until('it is gone', async () => !(await run('cluster')).out.includes('node 7'));
+  });
+
   test('a voter is not removed if writes would stop', async () => {
     ({ cluster } = await sharedCluster({ electionTimeout: '2000-3000ms' }));
     const [one = '', other = ''] = await followersOf(cluster);

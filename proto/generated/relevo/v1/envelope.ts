@@ -367,6 +367,8 @@ export interface NodeState {
   certificateWarning?: CertificateWarning | undefined;
   /** The node's wall clock when it sent this state, in milliseconds since 1970. Members of etcd do not report this. */
   clockMs?: number | undefined;
+  /** The ids of the members that are missing in `members`, separated by commas. Absent if there is none. */
+  membersWithoutAddress?: string | undefined;
 }
 
 /** Why a process cannot connect to nodes. */
@@ -1406,6 +1408,7 @@ function createBaseNodeState(): NodeState {
     lastWriteMs: undefined,
     certificateWarning: undefined,
     clockMs: undefined,
+    membersWithoutAddress: undefined,
   };
 }
 
@@ -1515,6 +1518,9 @@ export const NodeState: MessageFns<NodeState> = {
     }
     if (message.clockMs !== undefined) {
       writer.uint32(488).uint64(message.clockMs);
+    }
+    if (message.membersWithoutAddress !== undefined) {
+      writer.uint32(498).string(message.membersWithoutAddress);
     }
     return writer;
   },
@@ -1810,6 +1816,14 @@ export const NodeState: MessageFns<NodeState> = {
             }
 
             message.clockMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 62: {
+            if (tag !== 498) {
+              break;
+            }
+
+            message.membersWithoutAddress = reader.string();
             continue;
           }
         }

@@ -22,6 +22,7 @@ import type {
   HashKeysRequest,
   HashKeysResponse,
   MemberList,
+  NodeView,
 } from '#proto/generated/relevo/v1/admin.js';
 import { matchesCluster } from '#core/identity/cluster-id.js';
 import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
@@ -181,6 +182,11 @@ export function findLeader(response: ClusterResponse): NodeState | null {
 /** Returns the name of a node, or `node ID` if the node has not reported a name. */
 export function findNodeName({ nodes }: ClusterResponse, id: number): string {
   return nodes.find(({ state }) => state?.nodeId === id)?.state?.name || `node ${id}`;
+}
+
+/** Names a node by its name, or else by its address or its id. */
+export function describeNode({ state, address }: NodeView): string {
+  return state?.name || address || `node ${state?.nodeId}`;
 }
 
 /** Replaces `#7` and `node 7` in the message of a node by the name of that node. */

@@ -18,7 +18,7 @@ import type { Invocation } from '../invocation.js';
 import { adviseOnOutage, describeConflict } from '../cluster/outage-advice.js';
 import { describeQuotaUsage } from '../cluster/quota-usage.js';
 import type { Service } from '../cluster/services.js';
-import { findNodeName } from '../cluster/status-client.js';
+import { describeNode, findNodeName } from '../cluster/status-client.js';
 import { ExitCode, exitCodeForError, exitCodeForHealth } from '../exit-code.js';
 import { CLEAR_SCREEN, formatTable, type Printer } from '../output/printer.js';
 import type { Command } from '../command.js';
@@ -163,12 +163,12 @@ function formatPartialRow(view: NodeView): readonly string[] {
   const { state, address } = view;
   const role = roleLabel(state?.role ?? NodeRole.NODE_ROLE_UNSPECIFIED);
   const cells: Readonly<Record<string, string | number | undefined>> = {
-    NAME: state?.name || '?',
+    NAME: address === '' ? describeNode(view) : state?.name || '?',
     ROLE: formatRoleCell(view, withProblem(role ?? 'reachable', view.problem)),
     HEALTHY: healthyText(view),
     TERM: state?.term || undefined,
     LAST: state?.lastIndex || undefined,
-    ADDRESS: address,
+    ADDRESS: address || undefined,
   };
   return COLUMNS.map((column) => String(cells[column] ?? '-'));
 }
@@ -225,7 +225,7 @@ function healthLines(view: ClusterView, launched: readonly Service[]): readonly 
   const { nodes, health } = view;
   const problems = nodes
     .filter(({ problem }) => problem !== '')
-    .map(({ state, address, problemText }) => `${state?.name || address}: ${problemText}`);
+    .map((node) => `${describeNode(node)}: ${node.problemText}`);
   // A process that does not run is both a problem and a cause.
   const sentences = new Set([...problems, ...connectionCauses(view, launched)]);
   return [...sentences, healthText(health), ...quotaLines(view)];

@@ -7,6 +7,7 @@ import { spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import { healthText } from '#runtime/rpc/admin/admin.js';
+import { describeNode } from '../cluster/status-client.js';
 import { ANY_NODE, type Invocation } from '../invocation.js';
 import {
   asPartlyDone,
@@ -209,7 +210,7 @@ async function findProblem(invocation: Invocation, maxLag: number): Promise<stri
   const { nodes, health } = statusOrError;
   const unhealthy = nodes.find(({ problem }) => problem !== '');
   if (unhealthy !== undefined)
-    return `${unhealthy.state?.name || unhealthy.address} is not healthy: ${unhealthy.problemText}`;
+    return `${describeNode(unhealthy)} is not healthy: ${unhealthy.problemText}`;
   if (!health.serves) return healthText(health);
   const states = nodes.flatMap(({ state }) => state ?? []);
   const committed = Math.max(...states.map(({ commitIndex }) => commitIndex));

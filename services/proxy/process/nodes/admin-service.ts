@@ -3,7 +3,7 @@
  * show the cluster.
  */
 import type { AdminServer } from '#proto/generated/relevo/v1/admin.js';
-import type { ClusterView } from '#runtime/rpc/admin/admin.js';
+import { evaluateHealth, unknownNodeState, type ClusterView } from '#runtime/rpc/admin/admin.js';
 import { forwardHashKeys } from '#runtime/rpc/admin/hash-keys.js';
 import { unaryError } from '#runtime/rpc/errors.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';
@@ -19,7 +19,7 @@ export function createAdminService(
 ): AdminServer {
   const findNode = (id: number) => view().nodes.find(({ state }) => state?.nodeId === id);
   return {
-    cluster: (_call, callback) => callback(null, view()),
+    cluster: (_call, callback) => callback(null, addMembersWithoutAddress(view())),
     hashKeys: (call, callback) => {
       const forward = async (): Promise<void> => {
         await cluster.checkRights('hash keys', openCall(call));
@@ -36,6 +36,18 @@ export function createAdminService(
       return { ...list, members, clusterId: view().clusterId };
     }, toAdminError),
   };
+}
+
+/** The proxy cannot dial such members, so its router does not know them. An operator must still see them. */
+function addMembersWithoutAddress(view: ClusterView): ClusterView {
+  const [newest] = view.nodes
+    .flatMap(({ state, connected }) => (connected ? (state ?? []) : []))
+    .sort((a, b) => b.appliedIndex - a.appliedIndex);
+  const missing = (newest?.membersWithoutAddress?.split(',') ?? [])
+    .map((id) => unknownNodeState(Number(id), ''))
+    .filter(({ nodeId }) => view.nodes.every(({ state }) => state?.nodeId !== nodeId))
+    .map((state) => ({ state, address: '', connected: false, silentMs: 0, reads: 0, writes: 0 }));
+  return { ...view, nodes: [...view.nodes, ...evaluateHealth(missing).nodes] };
 }
 
 /** Converts an error, and keeps the node's error text, which says more than etcd's text. */

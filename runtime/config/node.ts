@@ -7,6 +7,7 @@ import { resolve } from 'node:path';
 import { isLoopback } from '../tls/index.js';
 import { isOwnHost, thisMachine, type Machine } from './host/machine.js';
 import {
+  checkCopiedId,
   checkEntryAddress,
   defaultListenAddress,
   explainMissingEntry,
@@ -226,6 +227,7 @@ function checkEntry(
       reader.check([nodes, nodeId], () => explainMissingEntry(values.nodes, machine));
     else reader.check([nodeId, nodes], () => `expected one of the ids in NODES: ${ids}`);
   } else if (values.host === null) {
+    reader.check([nodeId, nodes, host], () => checkCopiedId(ownEntry, values.nodes, machine));
     reader.check([nodes, nodeId, host], () => checkEntryAddress(ownEntry, machine));
   } else if (isLoopback(values.host) && isIP(ownEntry.host) !== 0 && !isLoopback(ownEntry.host)) {
     const remedy = `expected ${ownEntry.host}, which is this node's address in NODES, or 0.0.0.0`;

@@ -53,12 +53,21 @@ test.each([
   [{ NODES: '172.31.0.11,3.80.1.2' }, /\(172.31.0.12, fd00::12\); 3.80.1.2 is a public address/],
   [{ NODES: '172.31.0.11,3.80.1.2', NODE_ID: '2' }, /3.80.1.2 is a public.*HOST=0.0.0.0/],
   [{ NODES: '172.31.0.11,172.31.0.21' }, /none of these is an address.*correct NODES/],
-  [{ NODES, NODE_ID: '1' }, /node 1 \(NODE_ID\), but 172.31.0.11 is not an address/],
+  [
+    { NODES: '172.31.0.11,172.31.0.21', NODE_ID: '1' },
+    /node 1 \(NODE_ID\), but 172.31.0.11 is not an address/,
+  ],
   [{ NODES: 'ada,bob' }, /host names, set NODE_ID/],
   [{ NODES: '172.31.0.12:1,172.31.0.12:2' }, /set NODE_ID to one of 1, 2/],
 ])('a node that is not found in %j says why', (settings, text) => {
   expect(problemsOf(() => node({ ...SHORT, ...settings }))).toEqual({
     NODES: expect.stringMatching(text) as string,
+  });
+});
+
+test('a NODE_ID that was copied from another host is not blamed on NODES', () => {
+  expect(problemsOf(() => node({ ...SHORT, NODE_ID: '1' }))).toEqual({
+    NODE_ID: expect.stringMatching(/this machine is 172.31.0.12, .* set NODE_ID=2$/) as string,
   });
 });
 

@@ -38,6 +38,23 @@ export function explainMissingEntry(nodes: readonly NodeAddress[], machine: Mach
   return `none of these is an address of this machine (${formatAddresses(machine)}); ${remedy}`;
 }
 
+/**
+ * Returns an error message if NODE_ID selects the entry of another machine, although this machine has an entry. That
+ * happens when a .env is copied from another host. Returns null otherwise.
+ */
+export function checkCopiedId(
+  { host }: NodeAddress,
+  nodes: readonly NodeAddress[],
+  machine: Machine,
+): string | null {
+  const local = nodes.find((node) => !isLoopback(node.host) && isOwnHost(machine, node.host));
+  if (local === undefined || isIP(host) === 0 || isOwnHost(machine, host)) return null;
+  return (
+    `that is the node at ${host}, but this machine is ${local.host}, which is node ${local.id} in NODES; ` +
+    `if NODES is the same on all hosts, set NODE_ID=${local.id}`
+  );
+}
+
 /** Returns an error message if the node cannot listen on the address of its entry, and otherwise null. */
 export function checkEntryAddress({ id, host }: NodeAddress, machine: Machine): string | null {
   if (isIP(host) === 0 || isOwnHost(machine, host)) return null;

@@ -29,7 +29,8 @@ export function greetingMismatch(received: PeerGreeting, ours: PeerGreeting): st
   if (theirs.toNodeId !== ours.nodeId) {
     return (
       `${who} looks for node ${theirs.toNodeId} where node ${ours.nodeId} (${ours.name}) answers; ` +
-      (describeListDifference(theirs, ours) ?? 'check the addresses in NODES and the peer ports') +
+      (describeListDifference(theirs, ours) ??
+        'check NODE_ID on that host, and then the addresses in NODES and the peer ports') +
       '. If the members were changed, `relevo doctor` names the settings to use'
     );
   }

@@ -177,7 +177,7 @@ describe('greetings that do not match are refused on both sides, with both value
       { clusterId: 'beef' },
       /cluster beef, but bob to cluster c0ffee; check CLUSTER_NAME/,
     ],
-    ['receiver', { toNodeId: 3 }, /looks for node 3 where node 2 \(bob\) answers; check/],
+    ['receiver', { toNodeId: 3 }, /looks for node 3 where node 2 \(bob\) answers; check NODE_ID/],
     ['own id', { nodeId: 2 }, /same NODE_ID as bob.*id of its own/],
   ];
   test.each(cases)('%s', async (_, change, text) => {

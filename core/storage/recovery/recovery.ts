@@ -205,7 +205,7 @@ function checkNoUnfinishedRestore(root: readonly string[]): void {
   if (!root.includes(RESTORING)) return;
   throw new Refused({
     code: 'unfinished-restore',
-    message: `${RESTORING}: a restore of this directory has failed or was interrupted. Run relevo restore again, or delete the directory to start this node empty.`,
+    message: `${RESTORING}: a restore of this directory has failed or was interrupted. Run relevo restore again. Only if another node has the data, delete the directory instead.`,
   });
 }
 
@@ -271,7 +271,7 @@ function identityMismatch(identity: Identity, expected: ExpectedIdentity): Refus
   if (identity.nodeId !== expected.nodeId) {
     return new Refused({
       code: 'other-node',
-      message: `${IDENTITY}: the directory belongs to node ${identity.nodeId} (${identity.name}), and this is node ${expected.nodeId} (${expected.name}). Point each node at its own directory.`,
+      message: `${IDENTITY}: the directory belongs to node ${identity.nodeId} (${identity.name}), and this is node ${expected.nodeId} (${expected.name}). If directories were swapped, swap them back. Otherwise correct NODE_ID, the order of NODES or DATA_DIR, so that each node finds its own data.`,
     });
   }
   return null;

@@ -48,7 +48,7 @@ export class DirectoryHeld extends StartRefused {
   constructor(directory: string, { record }: LockFile) {
     super(
       `the data directory ${directory} is in use by ${describeHolder(record)}; ` +
-        'stop that process first, or set DATA_DIR to another directory (but not to a copy of this one)',
+        'stop that process first. If it is another node, give each node its own DATA_DIR (but not a copy of this one)',
     );
     this.holder = describeHolder(record);
   }

@@ -15,7 +15,12 @@ import {
 import { StartRefused } from '#runtime/lifecycle/index.js';
 import type { Log } from '#runtime/telemetry/index.js';
 import { type Refusal, Refused, Storage, type Blank } from '#core/storage/index.js';
-import { checkOwners, makeDataDirectory, rootUserWarning } from './files/data-directory.js';
+import {
+  checkOwners,
+  makeDataDirectory,
+  refuseMisplacedData,
+  rootUserWarning,
+} from './files/data-directory.js';
 import { createGrpcServers, type Identities } from './grpc-servers.js';
 import { randomBytes } from 'node:crypto';
 import type { TlsIdentity } from '#runtime/tls/index.js';
@@ -34,6 +39,7 @@ export async function prepareDirectory(
   identities: Identities,
   log: Log,
 ): Promise<void> {
+  refuseMisplacedData(config);
   await makeDataDirectory(config.dataDirectory);
   const ownerProblem = checkOwners(config.dataDirectory);
   if (ownerProblem !== null) {

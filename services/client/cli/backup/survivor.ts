@@ -54,6 +54,12 @@ type SnapshotFile = Inspection['snapshots'][number];
 export function readSurvivor(directory: string, progress: Progress): Survivor {
   const inspection = inspectDirectory(directory, /* entriesMax */ 1);
   const { identity, entries, base, snapshots } = inspection;
+  if (identity === null && inspection.segments.length > 0) {
+    throw new UsageError(
+      `${directory} has a log, but its identity.json is missing or damaged. Keep the directory: its keys.txt shows the keys. ` +
+        'Recover the directory of another node, or restore a backup into another directory',
+    );
+  }
   if (identity === null) {
     const advice = 'name the data directory of one node, which contains log/';
     throw new UsageError(`${directory}: no node has used this directory; ${advice}`);

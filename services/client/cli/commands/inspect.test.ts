@@ -123,6 +123,9 @@ test('recover returns the restored data, also after --new-cluster', async () => 
   expect(await world.run('recover', directory, third)).toMatchObject({ exit: 0 });
   expect(keysIn(third)).toEqual(keysIn(first));
   expect(keysIn(third)).toHaveLength(3);
+
+  rmSync(join(directory, 'identity.json'));
+  expect((await world.run('recover', directory)).err).toContain('Keep the directory');
 });
 
 test('inspect --snapshot escapes the characters that control a terminal', async () => {

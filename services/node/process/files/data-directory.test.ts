@@ -1,7 +1,9 @@
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { makeDataDirectory } from './data-directory.js';
+import { encodeIdentity } from '#core/storage/metadata-files.js';
+import { nodeId } from '#core/raft/index.js';
+import { makeDataDirectory, refuseMisplacedData } from './data-directory.js';
 import { IS_POSIX } from '#testing/jest/needs.js';
 
 let root = '';
@@ -71,4 +73,49 @@ test('a folder may have files that a node leaves alone, and an empty mount point
   await mkdir(path.join(root, 'log', 'lost+found'), { recursive: true });
   await writeFile(path.join(root, 'audit.jsonl'), '');
   await expect(makeDataDirectory(root)).resolves.toEqual([tmpdir()]);
+});
+
+test('a file in place of the directory is refused', async () => {
+  await writeFile(path.join(root, 'file'), '');
+  await expect(makeDataDirectory(path.join(root, 'file'))).rejects.toThrow('file is a file');
+});
+
+test('a log that has lost the other files is left to recovery, which advises to keep it', async () => {
+  await mkdir(path.join(root, 'log'));
+  for (const file of ['keys.txt', `log/${'1'.padStart(20, '0')}.jsonl`])
+    await writeFile(path.join(root, file), '');
+  await expect(makeDataDirectory(root)).resolves.toEqual([tmpdir()]);
+});
+
+describe('a node whose data is in the directory ada', () => {
+  const start =
+    (directory: string, name: string, changes = {}) =>
+    () => {
+      const dataDirectory = path.join(root, directory);
+      refuseMisplacedData({ dataDirectory, name, nodeId: 1, clusterName: 'relevo', ...changes });
+    };
+
+  beforeEach(async () => {
+    const ids = { clusterId: 'relevo-0123abcd', nodeId: nodeId(1), storeId: '0123456789abcdef' };
+    const identity = { ...ids, format: 1, name: 'ada', voters: [nodeId(1)], askedToLead: false };
+    await mkdir(path.join(root, 'ada'));
+    await writeFile(path.join(root, 'ada/identity.json'), encodeIdentity(identity));
+  });
+
+  test('does not start empty with a new name, or in the parent directory', () => {
+    expect(start('web1', 'web1')).toThrow(/Set DATA_DIR=\S+ada/);
+    expect(start('.', 'ada')).toThrow(/Set DATA_DIR=\S+ada/);
+    expect(start('ada', 'ada')).not.toThrow();
+  });
+
+  test('does not stop another node, or that of another cluster', () => {
+    expect(start('bob', 'bob', { nodeId: 2 })).not.toThrow();
+    expect(start('web1', 'web1', { clusterName: 'shop' })).not.toThrow();
+  });
+
+  test('starts empty in a new DATA_DIR, or after the directory was renamed', async () => {
+    expect(start('new', 'ada')).not.toThrow();
+    await rename(path.join(root, 'ada'), path.join(root, 'ada.old'));
+    expect(start('ada', 'ada')).not.toThrow();
+  });
 });

@@ -2,15 +2,16 @@
  * Creates the data directory at the start of a node, so that the directory survives a power failure, and checks who
  * owns the files in it. A wrong owner would otherwise show up much later, as a failed write.
  */
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
-import { DIRECTORY_MODE } from '#runtime/config/index.js';
+import { basename, dirname, join, resolve } from 'node:path';
+import { clusterNameOf } from '#core/identity/cluster-id.js';
+import { DIRECTORY_MODE, type NodeConfig } from '#runtime/config/index.js';
 import { ownerProblem, StartRefused, userName } from '#runtime/lifecycle/index.js';
 import { isLockFile } from '#runtime/lifecycle/lock/record.js';
 import { syncDirectory, errorCode } from './file-system.js';
 import process from 'node:process';
-import { CHANGED_FILES } from '#core/storage/index.js';
+import { CHANGED_FILES, IDENTITY, readIdentity, type Identity } from '#core/storage/index.js';
 import { shellQuote } from '#core/text/shell-quote.js';
 
 /**
@@ -26,13 +27,19 @@ export async function makeDataDirectory(directory: string): Promise<string[]> {
         'into a new directory with relevo restore (see docs/moving.md)',
     );
   }
+  if (existsSync(absolute) && !statSync(absolute).isDirectory())
+    throw new StartRefused(`DATA_DIR: ${directory} is a file. Name the directory of this node`);
   const foreignName = findForeignFile(absolute);
   if (foreignName !== null) {
     throw new StartRefused(
       `DATA_DIR: ${directory} is not the directory of a node, and a node would change its ${foreignName}. ` +
-        'Nothing was changed. Name a new or an empty directory',
+        "Nothing was changed. Name the directory with this node's data, or for a new node an empty one",
     );
   }
+  if (isReadOnly(absolute))
+    throw new StartRefused(
+      `DATA_DIR: ${directory} is on a read-only file system. Mount it for writing`,
+    );
   try {
     const syncedDirectories = await makeWithParents(absolute);
     return syncedDirectories.length > 0 ? syncedDirectories : await syncParent(absolute);
@@ -43,16 +50,65 @@ export async function makeDataDirectory(directory: string): Promise<string[]> {
   }
 }
 
+/**
+ * Throws `StartRefused` if the node would start empty, although its data is nearby: beside `dataDirectory` after a
+ * change of NODE_NAME, or inside it if DATA_DIR names the parent. A renamed directory was set aside, and is ignored.
+ */
+export function refuseMisplacedData(
+  config: Pick<NodeConfig, 'dataDirectory' | 'name' | 'nodeId' | 'clusterName'>,
+): void {
+  const { dataDirectory, name, nodeId, clusterName } = config;
+  if (existsSync(join(dataDirectory, IDENTITY))) return;
+  const parents = [
+    dataDirectory,
+    ...(basename(dataDirectory) === name ? [dirname(dataDirectory)] : []),
+  ];
+  const nearby = parents.flatMap((parent) =>
+    listIfReadable(parent).map((each) => join(parent, each)),
+  );
+  const found = nearby.find((directory) => {
+    const identity = identityIn(directory);
+    if (identity?.nodeId !== nodeId || identity.name !== basename(directory)) return false;
+    return clusterNameOf(identity.clusterId) === clusterName;
+  });
+  if (found === undefined) return;
+  throw new StartRefused(
+    `DATA_DIR: ${dataDirectory} has no data of a node, but ${found} has that of node ${nodeId}. ` +
+      `Set DATA_DIR=${shellQuote(found)}. To start without that data instead, rename its directory`,
+  );
+}
+
+function identityIn(directory: string): Identity | null {
+  try {
+    return readIdentity(readFileSync(join(directory, IDENTITY)));
+  } catch {
+    return null;
+  }
+}
+
+function isReadOnly(directory: string): boolean {
+  try {
+    accessSync(directory, constants.W_OK);
+    return false;
+  } catch (error) {
+    return errorCode(error) === 'EROFS';
+  }
+}
+
 function isEtcdDataDirectory(directory: string): boolean {
   const has = (...path: string[]): boolean => existsSync(join(directory, ...path));
   return has('member', 'snap', 'db') && !has('identity.json');
 }
+
+const NUMBERED_FILE = /^\d{20}\.jsonl$/;
 
 /** Returns a name that a node would change in a directory that no node has used, or null. */
 function findForeignFile(directory: string): string | null {
   const names = listIfReadable(directory);
   // A node takes its lock before it creates any other file, so a lock file also marks a first start that has crashed.
   if (names.some((name) => name === 'identity.json' || isLockFile(directory, name))) return null;
+  // Recovery has the right advice for a log that has lost the other files.
+  if (listIfReadable(join(directory, 'log')).some((name) => NUMBERED_FILE.test(name))) return null;
   // An empty folder may be the mount point of another disk.
   const isUsedFolder = (name: string): boolean =>
     /^(?:log|snapshots)$/i.test(name) &&
@@ -84,7 +140,7 @@ export function rootUserWarning(directory: string): string | null {
 const NODE_FILE_NAMES =
   /^(?:log|snapshots|quarantine|(?:identity|vote|lock|committed)\.json|cut\.json|\d{20}\.jsonl)$/;
 
-/** Returns a message if files of the node belong to another user, as after a start as root, and otherwise null. */
+/** Returns a message if this user cannot write the files of the node, as after a start as root, and otherwise null. */
 export function checkOwners(directory: string, root = directory): string | null {
   const directoryProblem = ownerProblem(directory, 'write', root);
   if (directoryProblem !== null) return directoryProblem;

@@ -161,6 +161,23 @@ test('invalid files cause an error and are not overwritten', async () => {
   expect(() => new CertificateDirectory(directory, TERMS).listProcesses()).toThrow();
 });
 
+test.each([
+  ['nodes/ada/peer.key', 'remove it'],
+  ['authorities/peer-ca-next.key', 'put back a copy'],
+])('a damaged %s is named before the old authorities are dropped', async (path, remedy) => {
+  await ensure([ADA]);
+  const store = new CertificateDirectory(directory, { ...TERMS, now });
+  for (const step of ['trust', 'issue'] as const) await store.rotate(step);
+  const before = own('authorities/peer-ca').fingerprint;
+  writeFileSync(join(directory, path), '');
+
+  await expect(store.rotate('drop')).rejects.toThrow(
+    `${join(directory, path)} is damaged; ${remedy}`,
+  );
+
+  expect(own('authorities/peer-ca').fingerprint).toBe(before);
+});
+
 test("the file of macOS's Finder is not taken for a process", async () => {
   await ensure([ME]);
   writeFileSync(join(directory, 'clients/.DS_Store'), '');

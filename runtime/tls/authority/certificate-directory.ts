@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import type { Maker } from '#core/diagnostics/certificate-expiry.js';
 import { DIRECTORY_MODE } from '../../config/host/file-modes.js';
 import { writeAtomically, type TextFile } from '../../lifecycle/atomic-file.js';
+import { ownerProblem } from '../../lifecycle/file-owner.js';
 import { hasSigned } from '../chains.js';
 import { makerUnit, readCommonName, parseNodeId, nodeUri, PROXY_URI } from '../names.js';
 import type { Role } from '../profiles.js';
@@ -54,7 +55,7 @@ export interface CertificateOptions {
   readonly maker?: Maker;
 }
 
-/** A file that can't be made again is missing. The message says what to do. */
+/** A file that can't be made again is missing, or a file can't be read. The message says what to do. */
 export class IncompleteDirectory extends Error {
   override readonly name = 'IncompleteDirectory';
 }
@@ -208,7 +209,7 @@ export class CertificateDirectory {
 
   /**
    * Creates missing certificates, and renews those that expire soon or whose names have changed. Returns what happened
-   * to each certificate. Throws WriteFailed, IncompleteDirectory, and Error if a file is not a certificate.
+   * to each certificate. Throws WriteFailed or IncompleteDirectory.
    */
   async ensure(processes: readonly Process[]): Promise<readonly Certificate[]> {
     this.#checkAuthoritiesExist();
@@ -234,7 +235,7 @@ export class CertificateDirectory {
     );
     if (missingPath === undefined || !this.hasProcesses) return;
     throw new IncompleteDirectory(
-      `${join(this.#directory, missingPath)}.key or its .pem is missing; put it back. For new authorities, use an empty directory`,
+      `${join(this.#directory, missingPath)}.key or its .pem is missing; put it back. For new authorities, rename ${this.#directory}, and replace the files of every process`,
     );
   }
 
@@ -305,7 +306,7 @@ export class CertificateDirectory {
     if (kind === 'client') return { kind, name, hosts: [] };
     const readCertificate = (file: string): X509Certificate => {
       const path = join(SUBDIRECTORIES[kind], name, file);
-      const text = this.#readText(path);
+      const text = this.#readPem(path);
       if (text !== null) return new X509Certificate(text);
       throw new IncompleteDirectory(
         `${join(this.#directory, path)} is missing; list ${name} in --${SUBDIRECTORIES[kind]} again, or remove its directory`,
@@ -323,13 +324,24 @@ export class CertificateDirectory {
 
   /** Reads `path`.pem and `path`.key. Returns null if either is missing. */
   #readPair(path: string): KeyAndCertificate | null {
-    const certificate = this.#readText(`${path}.pem`);
-    const key = this.#readText(`${path}.key`);
+    const certificate = this.#readPem(`${path}.pem`);
+    const key = this.#readPem(`${path}.key`);
     return certificate === null || key === null ? null : { certificate, key };
+  }
+
+  /** Reads a key or a certificate. Returns null if it is missing, and throws IncompleteDirectory if it is damaged. */
+  #readPem(path: string): string | null {
+    const text = this.#readText(path);
+    if (text === null || isPem(path, text)) return text;
+    const remedy = path.startsWith('authorities') ? 'put back a copy' : 'remove it, and try again';
+    throw new IncompleteDirectory(`${join(this.#directory, path)} is damaged; ${remedy}`);
   }
 
   #readText(path: string): string | null {
     const fullPath = join(this.#directory, path);
+    // A file in a closed directory would look missing.
+    const problem = ownerProblem(fullPath, 'read', this.#directory);
+    if (problem !== null) throw new IncompleteDirectory(problem);
     return existsSync(fullPath) ? readFileSync(fullPath, 'utf8') : null;
   }
 
@@ -348,6 +360,14 @@ export class CertificateDirectory {
     for (const { path } of files)
       mkdirSync(join(path, '..'), { recursive: true, mode: DIRECTORY_MODE });
     writeAtomically(...files);
+  }
+}
+
+function isPem(path: string, text: string): boolean {
+  try {
+    return Boolean(path.endsWith('.key') ? createPrivateKey(text) : new X509Certificate(text));
+  } catch {
+    return false;
   }
 }
 

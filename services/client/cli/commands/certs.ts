@@ -2,11 +2,13 @@
  * `relevo certs` creates and renews a cluster's two certificate authorities (CAs), and a certificate for each process
  * (node, proxy or client). This file parses options and prints; `runtime/tls/authority` issues the certificates.
  */
+import { resolve } from 'node:path';
 import { RENEWAL_DAYS } from '#core/diagnostics/certificate-expiry.js';
 import type { Certificate, CertificateDirectory, Process } from '#runtime/tls/authority/index.js';
 import { nodeName } from '#runtime/config/index.js';
+import { ownerProblem } from '#runtime/lifecycle/index.js';
 import type { Invocation } from '../invocation.js';
-import { ExitCode, UsageError } from '../exit-code.js';
+import { ExitCode, PreconditionFailed, UsageError } from '../exit-code.js';
 import { whileLocked } from '../files/locked-directory.js';
 import { parseWholeNumber } from '../option-values.js';
 import type { Command } from '../command.js';
@@ -71,6 +73,8 @@ export const certs: Command<[string], CertsOptions> = {
       );
     }
     const requested = parseProcesses(options);
+    const accessProblem = ownerProblem(resolve(directory), 'write');
+    if (accessProblem !== null) throw new PreconditionFailed(accessProblem);
     if (requested.length === 0 && !store.hasProcesses) {
       throw new UsageError(
         `${directory} has no certificates yet; list the processes that need one: --nodes 6787=ada@10.0.0.1,... --proxies p1@10.0.0.9 --clients me`,

@@ -3,6 +3,8 @@
  */
 import { join } from 'node:path';
 import { RENEWAL_DAYS } from '#core/diagnostics/certificate-expiry.js';
+import type { Process } from '#runtime/tls/authority/index.js';
+import { ClusterError } from './error.js';
 import type { NodeRecord } from './record.js';
 
 const TLS_DIRECTORY = 'tls';
@@ -35,7 +37,8 @@ export async function ensureCertificates({
   proxies,
 }: Members): Promise<void> {
   // Load the certificate library only if it is needed.
-  const { CertificateDirectory } = await import('#runtime/tls/authority/index.js');
+  const { CertificateDirectory, IncompleteDirectory } =
+    await import('#runtime/tls/authority/index.js');
   const validity = { days: VALIDITY_DAYS, renewDays: RENEWAL_DAYS, authorityDays: AUTHORITY_DAYS };
   const store = new CertificateDirectory(join(dataDirectory, TLS_DIRECTORY), {
     ...validity,
@@ -43,9 +46,14 @@ export async function ensureCertificates({
     now: Date.now(),
   });
   const hosts = [record.host];
-  await store.ensure([
+  const processes: Process[] = [
     ...record.nodes.map(({ id, name }) => ({ kind: 'node' as const, nodeId: id, name, hosts })),
     ...proxies.map(({ name }) => ({ kind: 'proxy' as const, name, hosts })),
     { kind: 'client', name: CLIENT_NAME, hosts: [] },
-  ]);
+  ];
+  await store.ensure(processes).catch((error: unknown) => {
+    throw error instanceof IncompleteDirectory
+      ? new ClusterError('wrong-settings', error.message)
+      : error;
+  });
 }

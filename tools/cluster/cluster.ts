@@ -12,6 +12,7 @@ import { Relevo, type ConnectOptions } from '#services/client/index.js';
 import { ensureCertificates, certificateDirectory } from './certificates.js';
 import { ClusterError } from './error.js';
 import {
+  chooseLayout,
   draftLayout,
   processHost,
   chooseNodeName,
@@ -26,8 +27,8 @@ import { chooseNodePorts, isPortFree, type NodePorts } from './ports.js';
 import { ClusterProcess, type ProcessSettings } from './process.js';
 import { nodeSettings, proxySettings, slowestElectionMs } from './process-settings.js';
 import { findReadinessProblem, findReadinessProblemOverHttp } from './readiness.js';
-import { LOG_DIRECTORY, wipe, writeRecord, type NodeRecord } from './record.js';
-import { refuseWrongSettings } from './settings-check.js';
+import { LOG_DIRECTORY, readRecord, wipe, writeRecord, type NodeRecord } from './record.js';
+import { refuseWrongAuditLog, refuseWrongSettings } from './settings-check.js';
 import { explainExit } from './log-reader.js';
 
 /** Time limit for a change of leaders, in addition to the elections. */
@@ -87,8 +88,16 @@ export class Cluster {
   static async create(options: ClusterOptions): Promise<Cluster> {
     const isFresh = options.fresh === true;
     refuseWrongSettings(draftLayout(options, isFresh));
-    const wiped = isFresh && (await wipe(options.dataDirectory));
-    return new Cluster(await planLayout(options), wiped);
+    if (!isFresh || readRecord(options.dataDirectory) === null)
+      return new Cluster(await planLayout(options), /* wiped */ false);
+
+    // Each step that may refuse comes before the deletion.
+    const layout = await chooseLayout(options, isFresh);
+    refuseWrongAuditLog(layout);
+    if (options.tls === true) await ensureCertificates(layout);
+    const wiped = await wipe(layout.dataDirectory);
+    writeRecord(layout.dataDirectory, layout.record);
+    return new Cluster(layout, wiped);
   }
 
   /** Starts a cluster, and waits until it is ready. */

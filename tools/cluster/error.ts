@@ -2,6 +2,8 @@
  * Defines the expected errors of starting and controlling a local cluster. `npm start` prints their message, which says
  * what to do next, without a stack trace.
  */
+import { ownerProblem } from '#runtime/lifecycle/file-owner.js';
+
 export type ClusterErrorCode =
   | 'bad-record'
   | 'foreign-directory'
@@ -46,8 +48,8 @@ export function explainFileError(error: unknown): ClusterError | null {
   const { code, path } = error as NodeJS.ErrnoException;
   const reason = FILE_ERROR_REASONS[code ?? ''];
   if (reason === undefined || path === undefined) return null;
-  const remedy = `correct this, or use another directory with --data DIR`;
-  return new ClusterError('unwritable', `cannot use ${path} (${code}): ${reason}; ${remedy}.`);
+  const explanation = ownerProblem(path, 'write') ?? `${reason}; correct this, and start again.`;
+  return new ClusterError('unwritable', `cannot use ${path} (${code}): ${explanation}`);
 }
 
 const FILE_ERROR_REASONS: Readonly<Record<string, string>> = {

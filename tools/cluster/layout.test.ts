@@ -97,7 +97,7 @@ describe('an existing data folder', () => {
       writeFileSync(join(folder, 'cluster.json'), content);
 
       expect(await codeOf(plan())).toBe('bad-record');
-      await expect(plan()).rejects.toThrow('--data DIR');
+      await expect(plan()).rejects.toThrow('correct the file, or rename it');
     },
   );
 

@@ -101,14 +101,23 @@ export async function planLayout(
   options: LayoutOptions,
   isFree: IsFree = isPortFree,
 ): Promise<Layout> {
+  const layout = await chooseLayout(options, /* isFresh */ false, isFree);
+  if (!layout.reused) writeRecord(layout.dataDirectory, layout.record);
+  return layout;
+}
+
+/** Like `planLayout`, but saves nothing. With `isFresh` it ignores the content of the data directory. */
+export async function chooseLayout(
+  options: LayoutOptions,
+  isFresh: boolean,
+  isFree: IsFree = isPortFree,
+): Promise<Layout> {
   const dataDirectory = resolve(options.dataDirectory);
-  const saved = readRecord(dataDirectory);
+  const saved = isFresh ? null : readRecord(dataDirectory);
   const local = localCluster(options);
 
   const record = saved ?? (await chooseRecord(options, local, isFree));
-  if (saved === null) {
-    writeRecord(dataDirectory, record);
-  } else {
+  if (saved !== null) {
     checkReuse(saved, dataDirectory, options, local);
     await refuseBusyPorts(saved, isFree);
   }
@@ -232,7 +241,7 @@ function checkReuse(
     throw new ClusterError(
       'wrong-node-count',
       `${dataDirectory} contains a cluster of ${count} node(s), not ${String(options.nodes)}; ` +
-        `remove --nodes, use another directory with --data DIR, or delete the data with ${freshCommand(dataDirectory)}.`,
+        `remove --nodes. ${adviseNewCluster(dataDirectory)}`,
     );
   }
 
@@ -247,10 +256,12 @@ function checkReuse(
   } else return;
   throw new ClusterError(
     'wrong-settings',
-    `${dataDirectory} was created for ${problem}; remove the setting, use another directory with --data DIR, or ` +
-      `delete the data with ${freshCommand(dataDirectory)}.`,
+    `${dataDirectory} was created for ${problem}; remove the setting. ${adviseNewCluster(dataDirectory)}`,
   );
 }
+
+const adviseNewCluster = (dataDirectory: string): string =>
+  `For a new, empty cluster instead, use another directory with --data DIR, or delete the data with ${freshCommand(dataDirectory)}.`;
 
 async function refuseBusyPorts(record: ClusterRecord, isFree: IsFree): Promise<void> {
   for (const node of record.nodes) {
@@ -259,7 +270,7 @@ async function refuseBusyPorts(record: ClusterRecord, isFree: IsFree): Promise<v
       throw new ClusterError(
         'port-busy',
         `port ${port} of ${node.name} is in use by ${describePortHolder(port)}; ` +
-          'stop that process, or use another directory with --data DIR, for which free ports are chosen.',
+          'stop that process. For a second, empty cluster instead, use --data DIR without NODES.',
       );
     }
   }

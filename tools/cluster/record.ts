@@ -3,7 +3,17 @@
  * ports. With this record, the next `npm start` runs the same cluster, and `--fresh` deletes only what belongs to that
  * cluster.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import {
+  accessSync,
+  constants,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
 import { join, resolve } from 'node:path';
 import { clusterNameOf } from '#core/identity/cluster-id.js';
 import { shellQuote } from '#core/text/shell-quote.js';
@@ -41,13 +51,14 @@ export function readRecord(dataDirectory: string): ClusterRecord | null {
     if (record === null) refuseForeignDirectory(dataDirectory);
     return record;
   }
+  const text = readFileSync(file, 'utf8');
   try {
-    return validateRecord(JSON.parse(readFileSync(file, 'utf8')));
+    return validateRecord(JSON.parse(text));
   } catch (error) {
     throw new ClusterError(
       'bad-record',
       `cannot use ${file} (${error instanceof Error ? error.message : String(error)}); ` +
-        'restore the file, or use another directory with --data DIR.',
+        'correct the file, or rename it and start again.',
     );
   }
 }
@@ -93,7 +104,7 @@ export function newRecord(
 
 /**
  * Removes what a cluster created in the directory, and nothing else. Returns whether there was anything.
- * Throws if one of its nodes may still run, because that node would write into the new data.
+ * Throws, and removes nothing, if it cannot remove everything, or if a node may still run and write into the new data.
  */
 export async function wipe(dataDirectory: string): Promise<boolean> {
   const record = readRecord(dataDirectory);
@@ -103,12 +114,22 @@ export async function wipe(dataDirectory: string): Promise<boolean> {
     throw new ClusterError(
       'port-busy',
       `nothing was deleted, because port ${port} of ${name} in ${dataDirectory} is in use by ` +
-        `${describePortHolder(port)}; stop that process first, or use another directory with --data DIR.`,
+        `${describePortHolder(port)}; stop that process first.`,
     );
   }
   const names = [...record.nodes.map((node) => node.name), LOG_DIRECTORY, RECORD_FILE];
-  for (const name of names) rmSync(join(dataDirectory, name), { recursive: true, force: true });
+  const paths = names.map((name) => join(dataDirectory, name));
+  accessSync(dataDirectory, constants.W_OK);
+  for (const path of paths) checkRemovable(path);
+  for (const path of paths) rmSync(path, { recursive: true, force: true });
   return true;
+}
+
+/** Throws an error of the file system if `path` is a directory that this user cannot empty. */
+function checkRemovable(path: string): void {
+  if (lstatSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) return;
+  accessSync(path, constants.W_OK);
+  for (const name of readdirSync(path)) checkRemovable(join(path, name));
 }
 
 /** The command that deletes the cluster in this directory (an absolute path), and starts a new one there. */
@@ -126,15 +147,15 @@ function refuseForeignDirectory(dataDirectory: string): void {
       `${dataDirectory} is not a directory; choose one with --data DIR.`,
     );
   }
-  const found = readdirSync(dataDirectory).find((name) => !name.startsWith('.'));
+  const names = readdirSync(dataDirectory).filter((name) => !name.startsWith('.'));
+  const [found] = names;
   if (found === undefined) return;
-  const advice = existsSync(join(dataDirectory, found, IDENTITY))
-    ? `start each of its nodes with ${COMMAND_NAMES.node} and its settings, and then ${COMMAND_NAMES.proxy}, or `
-    : '';
+  const advice = ['.', ...names].some((name) => existsSync(join(dataDirectory, name, IDENTITY)))
+    ? `start each of its nodes with ${COMMAND_NAMES.node} and its settings, and then ${COMMAND_NAMES.proxy}.`
+    : 'choose an empty directory with --data DIR.';
   throw new ClusterError(
     'foreign-directory',
-    `${dataDirectory} contains "${found}" but no ${RECORD_FILE}, so ${COMMAND_NAMES.start} did not make it; ` +
-      `${advice}choose an empty directory with --data DIR.`,
+    `${dataDirectory} contains "${found}" but no ${RECORD_FILE}, so ${COMMAND_NAMES.start} did not make it; ${advice}`,
   );
 }
 

@@ -1,4 +1,6 @@
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster, type ClusterOptions } from './cluster.js';
@@ -67,5 +69,47 @@ describe('R11 wrong settings of a cluster', () => {
   test('R7 valid ones are accepted, by id and by name', async () => {
     expect(await complaintOf({ electionTimeout: { 6787: '10s', bob: '300-600ms' } })).toBe('');
     expect(await complaintOf({ electionTimeout: '' })).toContain('--election is empty');
+  });
+});
+
+describe('--fresh either deletes and starts, or refuses and keeps the data', () => {
+  const inData = (path: string): string => join(folder, 'data', path);
+
+  async function expectRefusal(options: Partial<ClusterOptions>, text: string): Promise<void> {
+    expect(await complaintOf({ fresh: true, ...options })).toContain(text);
+    expect(readdirSync(inData('.'))).toEqual(expect.arrayContaining(['ada', 'cluster.json']));
+  }
+
+  beforeEach(async () => {
+    await complaintOf({});
+    mkdirSync(inData('ada'));
+  });
+
+  test('beside other files', async () => {
+    writeFileSync(inData('backup.jsonl'), '');
+    expect(await complaintOf({ fresh: true })).toBe('');
+    expect(readdirSync(inData('.')).sort()).toEqual(['backup.jsonl', 'cluster.json']);
+  });
+
+  test('with a busy port', async () => {
+    const server = createServer().listen(0, '127.0.0.1').unref();
+    await once(server, 'listening');
+    const PROXY_PORT = String((server.address() as AddressInfo).port);
+    await expectRefusal({ environment: { PROXY_PORT } }, '(PROXY_PORT) is in use');
+    server.close();
+  });
+
+  test('with the address of another machine', async () => {
+    const environment = { PROXY_HOST: '10.254.254.253', PLAINTEXT: 'all' };
+    await expectRefusal({ environment }, 'expected an address of this machine');
+  });
+
+  test('with an audit log in a missing directory', async () => {
+    await expectRefusal({ environment: { AUDIT_LOG: inData('no/audit.jsonl') } }, 'AUDIT_LOG');
+  });
+
+  test('with certificates that have lost their authority', async () => {
+    mkdirSync(inData('tls/nodes'), { recursive: true });
+    await expectRefusal({ tls: true }, `For new authorities, rename ${inData('tls')}`);
   });
 });

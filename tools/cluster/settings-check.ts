@@ -2,14 +2,18 @@
  * Checks the settings of all processes of a local cluster before any process starts and before `--fresh` removes data.
  * The user gets one list of mistakes instead of several crashed processes.
  */
+import { appendFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { isLoopback } from '#runtime/tls/index.js';
 import {
   ConfigError,
+  FILE_MODE,
   loadNodeConfig,
   loadProxyConfig,
   OWN_CERTIFICATES,
   type Problem,
 } from '#runtime/config/index.js';
+import { formatAddresses, isOwnHost, thisMachine } from '#runtime/config/host/machine.js';
 import { ClusterError } from './error.js';
 import type { Layout } from './layout.js';
 import { nodeSettings, proxySettings } from './process-settings.js';
@@ -32,6 +36,20 @@ export function refuseWrongSettings(layout: Layout): void {
   throw new ClusterError('wrong-settings', new ConfigError(problems).message);
 }
 
+/** Creates the file of AUDIT_LOG, as the nodes would. Throws a ClusterError if that fails. */
+export function refuseWrongAuditLog(layout: Layout): void {
+  for (const node of layout.record.nodes) {
+    const { environment, workingDirectory } = nodeSettings(layout, node);
+    const { auditLog } = loadNodeConfig([], environment, workingDirectory);
+    try {
+      if (auditLog !== null)
+        appendFileSync(resolve(workingDirectory, auditLog), '', { mode: FILE_MODE });
+    } catch (error) {
+      throw new ClusterError('wrong-settings', `AUDIT_LOG: ${String(error)}; correct the path.`);
+    }
+  }
+}
+
 /** Checks settings that do not fit a cluster on one host with its own certificates. */
 function checkSingleHost({ local, options }: Layout): readonly Problem[] {
   const { nodes, ignored: unread } = local;
@@ -42,6 +60,16 @@ function checkSingleHost({ local, options }: Layout): readonly Problem[] {
       `${COMMAND_NAMES.start} runs all nodes on this machine, so all must have the same address, such as 127.0.0.1; to use several ` +
       `machines, start each node on its own with ${COMMAND_NAMES.node}`;
     problems.push(problem('NODES', quote([...hosts].join(', ')), expected));
+  }
+  const { proxyHost } = local;
+  const machine = thisMachine();
+  if (
+    proxyHost !== null &&
+    !['0.0.0.0', '::'].includes(proxyHost) &&
+    !isOwnHost(machine, proxyHost)
+  ) {
+    const expected = `expected an address of this machine (${formatAddresses(machine)}), or 0.0.0.0 for all`;
+    problems.push(problem('PROXY_HOST', quote(proxyHost), expected));
   }
   const tls = unread.find((each) => each.startsWith('TLS_DIR '));
   if (tls !== undefined && options.tls !== true) {

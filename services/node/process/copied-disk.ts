@@ -33,6 +33,7 @@ function describeOtherAddress(config: NodeConfig, recorded: string, address: str
   const { dataDirectory, name } = config;
   return [
     `${dataDirectory} has the data of ${name} at ${recorded}, but NODES gives it the address ${address}. It has contacted no other node.`,
+    'If NODES has a typo or another order than before, correct it.',
     'If this is a copy, make it a cluster of its own:',
     `  relevo recover ${shellQuote(dataDirectory)} --new-cluster`,
     `If the node has moved, and will never run at ${recorded} again, start it once with this setting (with install.sh, add --moved):`,

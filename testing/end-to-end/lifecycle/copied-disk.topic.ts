@@ -64,6 +64,7 @@ describe('copied disks', () => {
     await copyDisk(cluster, 'ada', copy.dataDirectory);
     const log = await startRefused(staging.cluster, copy);
     expect(log).toContain(`MOVED_TO=${copy.address}`);
+    expect(log).toContain('If NODES has a typo');
     expect(log).not.toContain('is listening');
     await runPrinted(staging, log, /relevo recover \S+ --new-cluster/);
     await staging.cluster.startAll();

@@ -173,12 +173,44 @@ test('a busy leader keeps a write without a user out of the log, unless an earli
   expect(leader.log).toHaveLength(3);
 });
 
-test('a public query without a login does not wait for a future revision', () => {
-  const query = { ...encodeRequest('ListAlarms', {}), minRevision: 1e9 };
-  expect(leaderWithUsers().askAll(RequestKind.read, query)).toMatchObject([
-    { outcome: Outcome.ok },
-  ]);
-  expect(leaderWithUsers().askAll(RequestKind.read, { ...query, ...ADA })).toEqual([]);
+test.each(['read', 'staleRead'] as const)(
+  'a public %s without a login does not wait for a future revision',
+  (kind) => {
+    const query = { ...encodeRequest('ListAlarms', {}), kind: RequestKind[kind], minRevision: 1e9 };
+    expect(leaderWithUsers().askAll(RequestKind[kind], query)).toMatchObject([
+      { outcome: Outcome.ok },
+    ]);
+    expect(leaderWithUsers().askAll(RequestKind[kind], { ...query, ...ADA })).toEqual([]);
+  },
+);
+
+describe('a stale read that no majority confirms', () => {
+  const ALARMS = encodeRequest('ListAlarms', {});
+  const RANGE = encodeRequest('Range', { key: 'key' });
+  const WAITS: string[] = [];
+
+  test.each([
+    ['a public query', ALARMS, {}, [''], ['']],
+    ['a public query with an unknown certificate', ALARMS, { certificate: 'new' }, [''], ['']],
+    ['a public query with an unknown token', ALARMS, { token: 'new' }, WAITS, WAITS],
+    ['a range with an unknown certificate', RANGE, { certificate: 'new' }, WAITS, WAITS],
+    ['a range without a login', RANGE, {}, WAITS, ['not-authenticated']],
+    [
+      'the status without a login',
+      encodeRequest('DescribeCluster', {}),
+      {},
+      WAITS,
+      ['not-authenticated'],
+    ],
+  ])('%s', (_, request, caller, withLeader, withoutLeader) => {
+    const codes = [{}, { leader: null }].map((facts) => {
+      const node = leaderWithUsers();
+      node.assume(facts);
+      node.send(RequestKind.staleRead, { ...request, kind: RequestKind.staleRead, caller });
+      return node.pass(100).map(({ code }) => code);
+    });
+    expect(codes).toEqual([withLeader, withoutLeader]);
+  });
 });
 
 test('a connection with many unread replies gets only small answers to queries', () => {

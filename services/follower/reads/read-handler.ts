@@ -145,26 +145,26 @@ export class ReadHandler {
   ): void {
     const { store, failure } = context;
     const hasRevision = this.#rules.hasRevision(read.minRevision, store.revision);
-    // A login that this node does not know may be newer than the node's state, so even a stale read then asks the
-    // leader.
-    const isUserUnknown = this.#isUserUnknown(read, store);
+    // Only a known user may choose how long a read waits for a revision.
+    const mayLackLogin =
+      this.#isUserUnknown(read, store) && (!hasRevision || this.#mayBeAllowedLater(read, context));
 
     // A read that asks the leader is checked later, against a newer state.
-    const denial = read.linearizable || isUserUnknown ? null : this.#checkPermissions(read, store);
+    const denial = read.linearizable || mayLackLogin ? null : this.#checkPermissions(read, store);
     if (denial !== null) {
       this.#refuse(read, denial, store);
       return;
     }
 
     // A failed node still serves stale reads, but would wait in vain for a login or a revision.
-    const needsNewerState = isUserUnknown || !hasRevision;
+    const needsNewerState = mayLackLogin || !hasRevision;
     if (failure !== null && needsNewerState) {
       const message = `this node is at revision ${store.revision} and applies no more entries; ask another node.`;
       this.#replies.notDone(read, 'no-follower', message);
       return;
     }
 
-    if (this.#rules.asksLeader(read.linearizable) || isUserUnknown) {
+    if (this.#rules.asksLeader(read.linearizable) || mayLackLogin) {
       const isAnswered = takesEvidence && hasRevision && this.#tryAnswerWithEvidence(read, context);
       if (!isAnswered) this.#pending.collect(read);
       return;
@@ -519,6 +519,16 @@ export class ReadHandler {
 
   #isUserUnknown({ caller }: WaitingRead, { auth }: Store): boolean {
     return auth.enabled && findUser(caller, auth, this.#ports) === undefined;
+  }
+
+  /**
+   * Whether a newer state may allow a read that this node would refuse: the login may be new, or authentication may
+   * have ended. Even a stale read then asks the leader. A public query, such as that of a liveness probe, never does.
+   * In an outage, a caller without credentials is refused at once, as in etcd.
+   */
+  #mayBeAllowedLater(read: WaitingRead, { store, leader }: RequestContext): boolean {
+    const hasCredentials = (read.caller.token ?? read.caller.certificate) !== undefined;
+    return (hasCredentials || leader !== null) && this.#checkPermissions(read, store) !== null;
   }
 
   /** Returns a refusal if the caller may not read this, and otherwise null. */

@@ -31,11 +31,11 @@ export { parseEndpoint, endpointText } from '../text/addresses.js';
 export { ConfigError, type Problem } from './problem.js';
 export {
   loadProxyConfig,
-  proxyEndpoint,
   type EtcdBackend,
   type DashboardConfig,
   type ProxyConfig,
 } from './proxy.js';
+export { listAdvertised, listensAt, proxyEndpoint } from './host/advertised.js';
 export { DATA_ROOT, registerProxies } from './sources/directory-cluster.js';
 export {
   PER_PROCESS_SETTINGS,

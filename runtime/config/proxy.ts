@@ -2,11 +2,11 @@
  * Loads the configuration of a proxy. It reads the settings (settings/proxy.ts), checks that they fit together,
  * and groups those of the dashboard and of the etcd back end.
  */
-import { hostname } from 'node:os';
 import { REQUEST_BYTES_CEILING } from '#core/api/sizes.js';
-import { endpointText, hostOf } from '../text/addresses.js';
+import { hostOf } from '../text/addresses.js';
 import { clientProfile, checkPlaintextHosts, type Profile } from '../tls/index.js';
 import { withDirectoryCluster } from './sources/directory-cluster.js';
+import { warnAboutGuess } from './host/advertised.js';
 import { thisMachine, type Machine } from './host/machine.js';
 import { CONNECTION_LIMITS, type ConnectionLimits } from './limits.js';
 import { formatNodeList } from './node-list.js';
@@ -112,7 +112,12 @@ export function loadProxyConfig(
     nodeList: formatNodeList(values.nodes),
     isHttpPortGiven: sources.given(PROXY_SETTINGS.httpPort.name) !== undefined,
     ...resolveTlsPaths(values, directory),
-    warnings: [...sources.warnings, ...tlsWarnings, ...warnAboutMemory(values.memoryBytesMax)],
+    warnings: [
+      ...sources.warnings,
+      ...tlsWarnings,
+      ...warnAboutMemory(values.memoryBytesMax),
+      ...warnAboutGuess(values),
+    ],
     backend: buildBackend(values, directory),
     dashboard: {
       isEnabled: values.dashboard,
@@ -163,13 +168,4 @@ function buildBackend(values: ProxyValues, directory: string): EtcdBackend | nul
     tls: values.backend.isSecure ? clientProfile(files, { tlsMinVersion, cipherSuites }) : null,
     user: values.backendUser,
   };
-}
-
-/**
- * Returns the `host:port` at which clients reach a proxy. If it listens on all addresses,
- * this has the name of its host.
- */
-export function proxyEndpoint(host: string, port: number): string {
-  const isWildcard = host === '0.0.0.0' || host === '::';
-  return endpointText(isWildcard ? hostname() : host, port);
 }

@@ -53,7 +53,13 @@ test('a proxy may have TLS on only one side', () => {
     certFile: null,
     peerCertFile: resolve('/nowhere/p.pem'),
   });
-  const outside = { ...CLIENTS, NODES, PROXY_HOST: '0.0.0.0', PLAINTEXT: 'all' };
+  const outside = {
+    ...CLIENTS,
+    NODES,
+    PROXY_HOST: '0.0.0.0',
+    PROXY_ENDPOINTS: 'proxy',
+    PLAINTEXT: 'all',
+  };
   expect(proxy(outside)).toMatchObject({ certFile: resolve('/nowhere/c.pem'), warnings: [] });
   const { warnings } = proxy({ ...outside, TRUSTED_CA_FILE: 'ca.pem', CLIENT_CERT_AUTH: 'true' });
   expect(warnings).toEqual([expect.stringMatching(/does not log a client in/)]);

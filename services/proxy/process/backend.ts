@@ -59,8 +59,10 @@ export interface ProxyContext {
   /** Sends requests through the router. */
   readonly upstream: Upstream;
   readonly scheme: 'http' | 'https';
-  /** Returns the URLs of all proxies. */
-  readonly clientUrls: () => string[];
+  /** Returns the `host:port` of all proxies. */
+  readonly advertised: () => readonly string[];
+  /** Resolves with whether clients reach this proxy at this name or IP address. Rejects if DNS fails. */
+  readonly isOwnHost: (host: string) => Promise<boolean>;
   readonly clusterView: () => ClusterView;
   readonly shutdown: CallGate;
   /** Returns the endpoints of the API. The endpoints exist only after `createServices`. */

@@ -402,6 +402,11 @@ describe('a proxy in front of one real node', () => {
     expect((await fetch(`${address}api/about`)).status).toBe(200);
   });
 
+  test('the log says which address the proxy advertises', () => {
+    const message = logged.find(({ event }) => event === 'listening')?.data['message'];
+    expect(message).toContain(`advertises 127.0.0.1:${proxy.port} `);
+  });
+
   test('a busy HTTP port stops a proxy only if the user has chosen it', async () => {
     const beside = { ...config, port: 0 };
     await expect(startProxy(beside, quiet)).rejects.toThrow(/PROXY_HTTP_PORT\) is in use/);

@@ -11,7 +11,8 @@ import { asAdmitted } from '#core/admission/admission.js';
 import {
   endpointText,
   explainListenError,
-  proxyEndpoint,
+  listAdvertised,
+  listensAt,
   type ProxyConfig,
 } from '#runtime/config/index.js';
 import {
@@ -241,8 +242,9 @@ export class RunningProxy {
       (reason) => this.#setServing(reason === null),
     );
 
+    const advertised = listAdvertised(this.#config, this.port).join(', ');
     this.#log('info', 'listening', {
-      message: `is listening at ${endpointText(host, this.port)} · dashboard at ${this.#httpServer.dashboardAddress} · pid ${process.pid}`,
+      message: `is listening at ${endpointText(host, this.port)} · advertises ${advertised} · dashboard at ${this.#httpServer.dashboardAddress} · pid ${process.pid}`,
       host,
       port: this.port,
       httpPort: this.httpPort,
@@ -348,12 +350,12 @@ export class RunningProxy {
 
   #createServices(): BackendServices {
     const scheme = this.#tlsIdentities.server === null ? 'http' : 'https';
-    const addresses = () => this.#config.endpoints ?? [proxyEndpoint(this.#config.host, this.port)];
     return this.#backend.createServices({
       router: this.#router,
       upstream: this.#upstream,
       scheme,
-      clientUrls: () => addresses().map((address) => `${scheme}://${address}`),
+      advertised: () => listAdvertised(this.#config, this.port),
+      isOwnHost: (host) => listensAt(this.#config.host, host),
       clusterView: this.#clusterView,
       shutdown: this.#shutdown,
       endpoints: () => this.#endpoints,

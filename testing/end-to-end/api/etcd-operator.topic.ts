@@ -3,13 +3,46 @@
  * The comparison with etcd has no such events.
  */
 import { Subject } from '../../etcd/behaviours/subject.js';
-import { afterTest, ownCluster, sharedCluster, until, type Fixture } from '../fixture.js';
+import {
+  afterTest,
+  followersOf,
+  leaderOf,
+  ownCluster,
+  sharedCluster,
+  until,
+  type Fixture,
+} from '../fixture.js';
 
-function subjectOf({ endpoint }: Fixture): Subject {
+function subjectOf({ endpoint }: Pick<Fixture, 'endpoint'>): Subject {
   const subject = new Subject(endpoint, 0);
   afterTest(() => subject.close());
   return subject;
 }
+
+interface Status {
+  readonly header: { readonly member_id: string };
+  readonly leader?: string;
+  readonly errors?: readonly string[];
+}
+
+/** Three hosts, each with a node and a proxy. */
+const BESIDE = new Map(
+  [
+    ['ada', 'proxy'],
+    ['bob', 'proxy-2'],
+    ['cy', 'proxy-3'],
+  ].flatMap((names, at) => {
+    const host = {
+      address: `127.0.0.1${at + 1}`,
+      launcher: [],
+      environment: {},
+      dataDirectory: null,
+    };
+    return names.map((name) => [name, host] as const);
+  }),
+);
+// Only Linux has these addresses without further set-up.
+const testOnLinux = process.platform === 'linux' ? test : test.skip;
 
 describe('an operator of etcd', () => {
   test('a new voter is promoted when it has the log, and a new learner is not', async () => {
@@ -91,5 +124,59 @@ describe('an operator of etcd', () => {
       errors: ['etcdserver: no leader'],
     });
     expect((await subject.call('Cluster/MemberList'))['members']).toHaveLength(3);
+  });
+
+  test.each(['leader', 'follower'])(
+    'with logins, the liveness probes pass if only a %s is left',
+    async (role) => {
+      const fixture = await ownCluster({});
+      const [subject, { cluster }] = [subjectOf(fixture), fixture];
+      await (await fixture.connect()).auth.enable('password of root');
+      const [left = ''] =
+        role === 'leader' ? [await leaderOf(cluster)] : await followersOf(cluster);
+      const node = await fixture.connect(left);
+      expect(await node.auth.status()).toMatchObject({ enabled: true });
+      for (const { name } of cluster.nodes) if (name !== left) await cluster.kill(name);
+      await until('it is not ready', async () => (await subject.http('/readyz'))['status'] === 503);
+
+      expect(await subject.call('Maintenance/Status')).toMatchObject({
+        error: 'etcdserver: user name is empty',
+      });
+      const httpPort = subjectOf({ endpoint: `127.0.0.1:${cluster.proxies[0]?.httpPort}` });
+      for (const port of [subject, httpPort]) {
+        expect(await port.http('/livez')).toEqual({ status: 200, body: 'ok\n' });
+        expect(await port.http('/health?serializable=true')).toEqual({
+          status: 200,
+          body: { health: 'true', reason: '' },
+        });
+      }
+    },
+  );
+
+  testOnLinux('a proxy beside a member speaks for that member', async () => {
+    const { cluster } = await ownCluster({ proxies: 3, placements: BESIDE });
+    const subjects = cluster.endpoints.map((endpoint) => subjectOf({ endpoint }));
+    const ids = cluster.nodes.map(({ id }) => String(id));
+    const readStatuses = () =>
+      Promise.all(subjects.map((each) => each.exact<Status>('Maintenance/Status')));
+    for (const subject of subjects) {
+      await subject.exact('KV/Put', { key: Buffer.from('a') });
+      expect(await subject.exact('Cluster/MemberList')).toMatchObject({
+        members: ids.map((ID, at) => ({ ID, clientURLs: [`http://${cluster.endpoints[at]}`] })),
+      });
+    }
+
+    const dead = cluster.node(await leaderOf(cluster));
+    await cluster.kill(dead.name);
+    await until('each proxy knows the next leader', async () =>
+      (await readStatuses()).every(({ leader = '0' }) => !['0', String(dead.id)].includes(leader)),
+    );
+    const statuses = await readStatuses();
+    expect(statuses.map(({ header }) => header.member_id)).toEqual(ids);
+    expect(statuses.filter(({ header, leader }) => header.member_id === leader)).toHaveLength(1);
+    const error = expect.stringContaining(`member ${dead.name} is down`) as string;
+    expect(statuses.map(({ errors = [] }) => errors)).toEqual(
+      cluster.nodes.map(({ id }) => (id === dead.id ? [error] : [])),
+    );
   });
 });

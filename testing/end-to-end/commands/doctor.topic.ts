@@ -1,4 +1,5 @@
 /** `relevo doctor` on a real cluster, with and without problems. */
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { relevo, sharedCluster, type Fixture } from '../fixture.js';
 
@@ -102,6 +103,17 @@ describe('relevo doctor', () => {
   test('a warning is enough for an error status', async () => {
     const { status, found } = await doctor({ PORT: '1' });
     expect([status, named(found, 'settings')?.grade]).toEqual([1, 'warn']);
+  });
+
+  test('a proxy says what it advertises, and names the setting if it has to guess', async () => {
+    const settings = { PROXY_HOST: '0.0.0.0' };
+    const guessed = await doctor(settings, 'proxy');
+    expect(named(guessed.found, 'advertised addresses')?.seen).toBe(`${hostname()}:2379`);
+    expect(named(guessed.found, 'settings')?.seen).toContain('set PROXY_ENDPOINTS');
+
+    const { status, found } = await doctor({ ...settings, PROXY_ENDPOINTS: 'a,b:1' }, 'proxy');
+    expectAllWell(status, found);
+    expect(named(found, 'advertised addresses')?.seen).toBe('a:2379, b:1');
   });
 
   test('each problem is named, with what to do', async () => {

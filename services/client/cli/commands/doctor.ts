@@ -6,6 +6,7 @@ import {
   parseEndpoint,
   endpointText,
   inferHostRole,
+  listAdvertised,
   loadNodeConfig,
   loadProxyConfig,
   type EtcdBackend,
@@ -104,6 +105,8 @@ interface HostChecks {
   readonly dataDirectory: string | null;
   /** Warnings about settings that are ignored or look wrong. */
   readonly warnings: readonly string[];
+  /** Only a proxy gives etcd's clients a list of addresses. */
+  readonly advertised?: string;
 }
 
 /** A client knows only endpoints. One answer covers all nodes. */
@@ -150,6 +153,7 @@ async function runChecks(invocation: Invocation, role: HostRole): Promise<Doctor
   const findings = [
     checkNodeVersion(),
     ...plan.warnings.map((warning) => warnFinding('settings', warning, '')),
+    ...(plan.advertised === undefined ? [] : [okFinding('advertised addresses', plan.advertised)]),
     ...checkCertificates(profiles),
     ...(dataDirectory === null ? [] : checkDisk(dataDirectory)),
     ...reachability.flat(),
@@ -309,10 +313,11 @@ function planForProxy({ cli }: Invocation): AskNodes | AskEtcd {
   const config = loadProxyConfig([], cli.environment, cli.directory);
   const { nodes, backend: etcd, warnings } = config;
   const profiles = tryLoadProfiles(() => proxyProfiles(config, etcd === null));
+  const advertised = listAdvertised(config, config.port).join(', ');
 
   if (etcd !== null) {
     const targets = etcd.addresses.map(memberTarget);
-    return { kind: 'ask-etcd', etcd, targets, profiles, dataDirectory: null, warnings };
+    return { kind: 'ask-etcd', etcd, targets, profiles, dataDirectory: null, warnings, advertised };
   }
 
   const targets = nodes.map((node) => nodeTarget(node, /* needsPeerPort */ false));
@@ -324,6 +329,7 @@ function planForProxy({ cli }: Invocation): AskNodes | AskEtcd {
     profiles,
     dataDirectory: null,
     warnings,
+    advertised,
   };
 }
 

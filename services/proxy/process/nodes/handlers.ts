@@ -38,7 +38,7 @@ export function createNodeHandlers(
   const streamRange = createRangeStreamHandler(cluster);
   return {
     ...createMemberHandlers(cluster, proxy),
-    ...createMaintenanceHandlers(cluster),
+    ...createMaintenanceHandlers(cluster, proxy),
     RangeStream: (request, call, responses) =>
       unread.download(call, () => streamRange(request, call, responses)),
     Snapshot: createSnapshotHandler(proxy.upstream),

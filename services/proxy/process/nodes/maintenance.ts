@@ -6,6 +6,7 @@
 import { createHash } from 'node:crypto';
 import { METHODS } from '#core/api/methods.js';
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '#core/api/version.js';
+import type { NodeState } from '#core/envelope/frames.js';
 import { alarmName } from '#core/kv/index.js';
 import { decode, decodeViews, encode } from '#core/protobuf/index.js';
 import {
@@ -19,24 +20,34 @@ import {
   type AlarmMember,
   type DescribeClusterResponse,
   type HashKVResponse,
+  type MemberDescription,
   type StatusResponse,
 } from '#proto/generated/messages.js';
+import type { ClusterView } from '#runtime/rpc/admin/admin.js';
+import { isHalted } from '#runtime/rpc/admin/cluster-health.js';
 import { UINT32_MAX } from '#runtime/rpc/transport/generated-codecs.js';
 import { transferLeadership } from '#services/client/index.js';
 import { withDecoding } from '../api/dispatch.js';
 import { apiError } from '../api/errors.js';
 import type { ApiCall } from '../api/handler.js';
 import { extractPairs } from '../api/range-stream.js';
+import type { ProxyContext } from '../backend.js';
 import type { NodeCluster } from './cluster.js';
 import type { ClusterFacts } from './cluster-facts.js';
+import { OwnMember } from './member-proxies.js';
 import { isNodeId } from './members.js';
 
-export function createMaintenanceHandlers(cluster: NodeCluster) {
+export function createMaintenanceHandlers(cluster: NodeCluster, proxy: ProxyContext) {
   const { facts } = cluster;
+  const ownMember = new OwnMember(proxy.isOwnHost);
   return {
     Status: withDecoding(METHODS.Status, async (_request, call) => {
       if (facts.representative === null) throw noNodeError();
-      return buildStatus(facts, await cluster.describe('best-effort', call));
+      const description = await cluster.describe('best-effort', call);
+      const member = await ownMember.find(description.members, proxy.advertised());
+      return member === null
+        ? buildStatus(facts, description)
+        : buildMemberStatus(facts, description, member, proxy.clusterView());
     }),
     Alarm: withDecoding(METHODS.Alarm, (request, call) => answerAlarm(cluster, request, call)),
     // The nodes free deleted data by themselves, so this does nothing. As in etcd, the response has no header.
@@ -82,7 +93,7 @@ async function answerAlarm(
   // GET lists the active alarms. A DEACTIVATE that cleared nothing lists the alarm too: an alarm that the cluster
   // raised itself stays active until its cause is gone.
   const description = await cluster.describe('best-effort', call);
-  const alarms = listAlarms(cluster.facts, description).filter((active) =>
+  const alarms = listAlarms(cluster.facts.states, description).filter((active) =>
     action === AlarmAction.GET
       ? alarm === AlarmType.NONE || active.alarm === alarm
       : active.alarm === alarm && active.memberID === memberID,
@@ -118,12 +129,43 @@ async function hashKeys(
   };
 }
 
-/** Reports the leader's status as our own, so that clients that search for the leader stay at this proxy. */
-function buildStatus(facts: ClusterFacts, description: DescribeClusterResponse): StatusResponse {
+/**
+ * The status of a proxy beside a member. Tools take each error for a fault of that member, so the errors name no fault
+ * of another node.
+ */
+function buildMemberStatus(
+  facts: ClusterFacts,
+  description: DescribeClusterResponse,
+  { id, name, isLearner }: MemberDescription,
+  { nodes }: ClusterView,
+): StatusResponse {
+  const ownStates = facts.states.filter(({ nodeId }) => nodeId === id);
+  const status = buildStatus(facts, description, ownStates);
+  const faults = nodes
+    .filter(({ state }) => state?.nodeId === id)
+    .filter((node) => ['unreachable', 'silent'].includes(node.problem) || isHalted(node))
+    .map(({ problemText }) => `member ${name || id} is down: ${problemText}`);
+  return {
+    ...status,
+    header: facts.header(id, facts.revision),
+    isLearner,
+    errors: [...faults, ...status.errors],
+  };
+}
+
+/**
+ * Reports the leader's status as our own, so that clients that search for the leader stay at this proxy. The errors
+ * show which of `states` have diverged.
+ */
+function buildStatus(
+  facts: ClusterFacts,
+  description: DescribeClusterResponse,
+  states = facts.states,
+): StatusResponse {
   const { representative, leader } = facts;
   if (representative === null) throw noNodeError();
   const { dataBytes, appliedIndex } = description;
-  const alarms = listAlarms(facts, description).map(({ memberID, alarm }) => {
+  const alarms = listAlarms(states, description).map(({ memberID, alarm }) => {
     const member = memberID === 0 ? '' : `memberID:${memberID} `;
     return `${member}alarm:${alarmName(alarm)}`;
   });
@@ -146,8 +188,11 @@ function buildStatus(facts: ClusterFacts, description: DescribeClusterResponse):
 }
 
 /** Lists the replicated alarms, plus CORRUPT for each diverged node. That node stops itself, so writes continue. */
-function listAlarms(facts: ClusterFacts, { alarms }: DescribeClusterResponse): AlarmMember[] {
-  const corruptionAlarms = facts.states
+function listAlarms(
+  states: readonly NodeState[],
+  { alarms }: DescribeClusterResponse,
+): AlarmMember[] {
+  const corruptionAlarms = states
     .filter(({ stateDifference }) => stateDifference !== undefined)
     .map(({ nodeId }) => ({ memberID: nodeId, alarm: AlarmType.CORRUPT }));
   return [...corruptionAlarms, ...alarms];

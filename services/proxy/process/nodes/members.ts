@@ -1,6 +1,6 @@
 /**
  * The handlers of etcd's service Cluster in front of Relevo's nodes, which `etcdctl member` calls. Each change is one
- * write. Each member is listed with the addresses of the proxies, because clients take their endpoints from that list.
+ * write. The members are listed with the addresses of proxies, because clients take their endpoints from that list.
  */
 import { Status } from '#core/api/errors.js';
 import { METHODS, type NewRequest } from '#core/api/methods.js';
@@ -14,12 +14,13 @@ import { AdjustedError, apiError } from '../api/errors.js';
 import type { ApiCall } from '../api/handler.js';
 import type { ProxyContext } from '../backend.js';
 import type { NodeCluster } from './cluster.js';
+import { listEndpointsOf } from './member-proxies.js';
 
 export function createMemberHandlers(cluster: NodeCluster, proxy: ProxyContext) {
   // As in etcd, these headers have no revision.
   const toList = ({ members }: { readonly members: readonly MemberDescription[] }) => ({
     header: cluster.header(0),
-    members: members.map((member) => toEtcdMember(member, proxy)),
+    members: members.map((member) => toEtcdMember(member, members, proxy)),
   });
   // An impossible id becomes 0, which no member has.
   const change = async (id: Int64, request: NewRequest<'ChangeMember'>, call: ApiCall) =>
@@ -53,10 +54,14 @@ export function isNodeId(id: Int64): id is number {
   return id > 0 && id <= UINT32_MAX;
 }
 
-/** As in etcd, a member that has never started has no name and no client URLs. */
-function toEtcdMember(member: MemberDescription, { clientUrls, scheme }: ProxyContext): Member {
+function toEtcdMember(
+  member: MemberDescription,
+  members: readonly MemberDescription[],
+  { advertised, scheme }: ProxyContext,
+): Member {
   const { id, name, isLearner } = member;
-  const clientURLs = name === '' ? [] : clientUrls();
+  const endpoints = listEndpointsOf(member, members, advertised());
+  const clientURLs = endpoints.map((endpoint) => `${scheme}://${endpoint}`);
   return { ID: id, name, isLearner, peerURLs: listPeerUrls(member, scheme), clientURLs };
 }
 

@@ -16,7 +16,8 @@ const SESSION_SWEEP_MS = 60_000;
 
 export class OverEtcd extends EtcdMembers implements Backend {
   createServices(context: ProxyContext): BackendServices {
-    const { upstream, clientUrls, endpoints, shutdown, requestTimeoutMs } = context;
+    const { upstream, scheme, advertised, endpoints, shutdown, requestTimeoutMs } = context;
+    const clientUrls = () => advertised().map((endpoint) => `${scheme}://${endpoint}`);
     const cluster = new EtcdCluster(upstream, this);
     const api = new ApiClient(endpoints);
     const clusterMethods = new ClusterMethods(api, this);

@@ -22,6 +22,8 @@ export interface Command<Args = unknown[], Options = object> {
   readonly completes?: 'key' | 'node' | readonly ServiceState[];
   /** If true, the command fails before its timeout when the cluster has no majority. This suits short commands. */
   readonly failsFast?: true;
+  /** If true, the command advises `--consistency stale` when only such reads work. Old data is better than none. */
+  readonly savesData?: true;
   /** Adds the options and the help text of this command to its parser. */
   options?(parser: Parser): void;
   run(invocation: Invocation, args: Args, options: Options): Promise<ExitCode>;

@@ -5,6 +5,7 @@
 import { Command as Parser } from 'commander';
 import { withoutSecrets, printable } from '#core/text/safe-text.js';
 import { shellQuote } from '#core/text/shell-quote.js';
+import { RelevoError } from '../index.js';
 import { Invocation, type Launcher } from './invocation.js';
 import type { Connections } from './connections.js';
 import { reportError } from './error-report.js';
@@ -14,6 +15,7 @@ import { refuseUnusedOptions } from './option-scopes.js';
 import { formatShellOverview } from './overview.js';
 import { findNode } from './cluster/services.js';
 import { OutageMonitor } from './cluster/outage-monitor.js';
+import { StatusUnavailable } from './cluster/status-client.js';
 import {
   addGlobalOptions,
   loadSettings,
@@ -56,6 +58,7 @@ If nodes are not healthy, cluster and doctor return:
 
 /** The minimum width of explanations in the help. A narrower column would have one word per line. */
 const HELP_COLUMNS_MIN = 20;
+const TRIAL_READS_MS = 2_000;
 
 /** Returns the exit code, and rejects only for a bug. `words` are the arguments without the name of the program. */
 export async function runCommand(
@@ -186,7 +189,7 @@ async function invoke(
   if (command.failsFast === true) requireProxy(context, settings.endpoints);
 
   const monitor = new OutageMonitor(settings, cli, command.failsFast === true, launcher);
-  return monitor.run(context.signal, async (signal) => {
+  const running = monitor.run(context.signal, async (signal) => {
     const { onConnecting } = monitor;
     const invocation = new Invocation(settings, cli, connections, signal, launcher, onConnecting);
     try {
@@ -195,6 +198,29 @@ async function invoke(
       throw await withPermissions(error, invocation);
     }
   });
+  if (command.savesData !== true || settings.consistency === 'stale') return running;
+  return running.catch(async (error: unknown) => {
+    throw await withStaleAdvice(error, settings, context);
+  });
+}
+
+/** Tries both kinds of read first. A stale one does not help if no node answers, or if the user needs a new login. */
+async function withStaleAdvice(
+  error: unknown,
+  settings: Settings,
+  { connections, signal }: CommandContext,
+): Promise<unknown> {
+  if (!(error instanceof RelevoError) || error.outcome !== 'not-done') return error;
+  const limit = AbortSignal.any([signal, AbortSignal.timeout(TRIAL_READS_MS)]);
+  const works = (consistency: Settings['consistency']): Promise<boolean> =>
+    connections
+      .client(settings, limit)
+      .then((client) => client.auth.status({ consistency, signal: limit }))
+      .then(Boolean, () => false);
+  if (!(await works('stale')) || (await works('linearizable'))) return error;
+  return new StatusUnavailable(
+    `${error.message.replace(/; nothing happened: .*/, '')}\nTo save the data that a node still has, add --consistency stale. The newest writes may then be missing.`,
+  );
 }
 
 /** With `--via NAME`, the address of that node replaces the endpoints. */

@@ -6,11 +6,13 @@ import { ExitCode } from '#services/client/cli/index.js';
 import type { Relevo } from '#services/client/index.js';
 import {
   emptyCluster,
+  followersOf,
   idleCluster,
   ONE_NODE,
   outputOf,
   ownCluster,
   relevo,
+  until,
   type Fixture,
 } from '../fixture.js';
 import type { TemporaryOptions } from '../temporary.js';
@@ -38,6 +40,37 @@ async function restore(
 }
 
 describe('backup and restore', () => {
+  test('without a majority, `backup` and `export` advise a stale read, which saves leased keys too', async () => {
+    const old = await ownCluster({});
+    const client = await old.connect();
+    const { lease } = await client.lease.grant(3_600);
+    await client.put('leased', 'kept', { lease });
+    await client.put('plain', 'kept');
+    const [survivor = '', follower = ''] = await followersOf(old.cluster);
+    const leader = old.cluster.nodes.find(({ name }) => ![survivor, follower].includes(name));
+    await until('the survivor has the keys', async () => {
+      return (
+        (await old.relevo('get', 'plain', '--via', survivor, '--consistency=stale')).status === 0
+      );
+    });
+    await old.cluster.kill(follower);
+    await old.cluster.kill(leader?.name ?? '');
+
+    const file = join(old.directory, 'backup.jsonl');
+    for (const words of [['backup', file], ['export']]) {
+      const { status, err } = await old.relevo(...words, '--timeout=2s');
+      expect(status).toBe(ExitCode.unavailable);
+      expect(err).not.toContain('again');
+      const advice = /add (--consistency stale)\./.exec(err)?.[1]?.split(' ') ?? [];
+      expect(await old.relevo(...words, ...advice)).toMatchObject({ status: 0 });
+    }
+    const restored = await (await restore(file, ONE_NODE)).connect();
+    expect((await restored.range({ all: true })).count).toBe(2);
+
+    await old.cluster.kill(survivor);
+    expect((await old.relevo('backup', `${file}.2`, '--timeout=2s')).err).not.toContain('stale');
+  });
+
   test('a backup taken under load is restored completely into a new cluster, at a higher revision', async () => {
     const old = await emptyCluster();
     const client = await old.connect();

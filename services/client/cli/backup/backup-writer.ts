@@ -2,7 +2,14 @@
 import { createHash } from 'node:crypto';
 import type { AtomicFile } from '#runtime/lifecycle/atomic-file.js';
 import { isGrantedLease } from '#core/api/reserved.js';
-import { backupHead, tableLines, keyLine, type BackupTables, type Pair } from '#core/kv/index.js';
+import {
+  backupHead,
+  tableLines,
+  keyLine,
+  type BackupTables,
+  type LeaseId,
+  type Pair,
+} from '#core/kv/index.js';
 import { backupWriter, type LineFileWriter } from '#core/storage/index.js';
 import { UsageError } from '../exit-code.js';
 import type { Output } from '../environment.js';
@@ -55,8 +62,8 @@ export class BackupWriter {
   #encoder: LineFileWriter | null = null;
   #hash = createHash('sha256');
   keys = 0;
-  /** Whether any key that was passed to `add` has a lease. */
-  hasLeases = false;
+  /** The leases of the keys that were passed to `add`. */
+  readonly leases = new Set<LeaseId>();
   bytes = 0;
 
   constructor(output: BackupOutput, clusterId: string) {
@@ -69,6 +76,7 @@ export class BackupWriter {
     if (this.#encoder !== null) this.#output.restart();
     this.#hash = createHash('sha256');
     this.keys = 0;
+    this.leases.clear();
     this.bytes = 0;
     const takenAt = new Date().toISOString();
     this.#encoder = backupWriter({ clusterId: this.#clusterId, takenAt });
@@ -77,7 +85,7 @@ export class BackupWriter {
   }
 
   add(pairs: readonly Pair[]): void {
-    this.hasLeases ||= pairs.some(({ lease }) => isGrantedLease(lease));
+    for (const { lease } of pairs) if (isGrantedLease(lease)) this.leases.add(lease);
     this.addLines(pairs.map(keyLine));
   }
 

@@ -3,22 +3,28 @@
  * the client library, so it works from any host while the cluster serves.
  */
 import { existsSync } from 'node:fs';
+import type { LeaseId } from '#core/kv/index.js';
 import { TERMINATED_STATUS } from '#runtime/lifecycle/signals.js';
 import { AtomicFile } from '#runtime/lifecycle/atomic-file.js';
+import { UNKNOWN_TTL_SECONDS } from '#services/archiver/series-writer.js';
 import { BackupStream, BackupWriter, type BackupOutput } from '../backup/backup-writer.js';
 import { copyKeys, readAuth, toStoredAuth } from '../backup/cluster-state.js';
 import { saveEtcdSnapshot } from '../backup/etcd-download.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import type { Invocation } from '../invocation.js';
-import { ExitCode, PreconditionFailed, UsageError } from '../exit-code.js';
+import { ExitCode, exitCodeForError, PreconditionFailed, UsageError } from '../exit-code.js';
 import { refuseExisting, type Command } from '../command.js';
 import type { CliEnvironment } from '../environment.js';
 import { NEWEST_REVISION } from '../moment.js';
+
+/** How long a stale backup waits for the list of leases. A failover takes less. */
+const LEADER_WAIT_MS = 5_000;
 
 export const backup: Command<[string], { force?: true }> = {
   name: 'backup',
   usage: '<file>',
   summary: 'write all keys at one revision to a text file with checksums (- for standard output)',
+  savesData: true,
   options(parser) {
     parser.option('--force', 'replace the file if it exists');
   },
@@ -93,17 +99,32 @@ async function saveSnapshot(invocation: Invocation, output: BackupOutput): Promi
   return { summary: `a snapshot of etcd, ${fields.bytes} bytes`, fields };
 }
 
-/**
- * Call this after `copyKeys`. A lease that ended in between is then missing, and `restore` omits its keys. Only the
- * leader can list leases, so a stale backup skips the leases if no key has a lease, and then works without a leader.
- */
+/** Call this after `copyKeys`. A lease that ended in between is then missing, and `restore` omits its keys. */
 async function addLeasesAndAuth(invocation: Invocation, writer: BackupWriter): Promise<void> {
-  const { consistency } = invocation.settings;
-  const client = await invocation.client();
-  const skipsLeases = consistency === 'stale' && !writer.hasLeases;
-  const leases = skipsLeases ? [] : await client.lease.list(invocation.callOptions());
+  const leases = await readLeases(invocation, writer.leases);
   const auth = toStoredAuth(await readAuth(invocation, { secrets: true }));
-  writer.addTables({ leases: new Map(leases.map(({ lease, ttl }) => [lease, ttl])), auth });
+  writer.addTables({ leases, auth });
+}
+
+/** Returns each lease's time to live. Only the leader can list leases, but a stale backup must work without one. */
+async function readLeases(
+  invocation: Invocation,
+  used: ReadonlySet<LeaseId>,
+): Promise<Map<LeaseId, number>> {
+  const isStale = invocation.settings.consistency === 'stale';
+  if (isStale && used.size === 0) return new Map();
+  const client = await invocation.client();
+  const options = { ...invocation.callOptions(), ...(isStale && { timeoutMs: LEADER_WAIT_MS }) };
+  try {
+    return new Map((await client.lease.list(options)).map(({ lease, ttl }) => [lease, ttl]));
+  } catch (error) {
+    if (!isStale || invocation.signal.aborted || exitCodeForError(error) !== ExitCode.unavailable)
+      throw error;
+    invocation.print.note(
+      `No leader lists the leases, so each has a time to live of ${UNKNOWN_TTL_SECONDS} s in this backup.`,
+    );
+    return new Map([...used].map((lease) => [lease, UNKNOWN_TTL_SECONDS]));
+  }
 }
 
 /** npm prints the name of a script to standard output, so the backup would not begin with its header. */

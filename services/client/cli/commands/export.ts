@@ -21,6 +21,7 @@ export const exportKeys: Command<[string?], { rev?: Moment; format?: (typeof FOR
   summary: 'print keys and values as text, .env or JSON, which you can edit and import',
   completes: 'key',
   failsFast: true,
+  savesData: true,
   options(parser) {
     parser
       .addOption(

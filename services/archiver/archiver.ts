@@ -59,9 +59,9 @@ export const STOP_MS = 20_000;
 
 /**
  * What the archive has after a stop: all writes of the cluster (`current`), all writes that were collected
- * (`collected`), or less than that (`unsaved`).
+ * (`collected`), less than that or nothing (`unsaved`), or a file that cannot be used (`damaged`).
  */
-export type Outcome = 'current' | 'collected' | 'unsaved';
+export type Outcome = 'current' | 'collected' | 'unsaved' | 'damaged';
 
 /** The series that is being written. */
 interface OpenSeries {
@@ -91,6 +91,8 @@ export class Archiver {
 
   #archive: Archive | null = null;
   #current: OpenSeries | null = null;
+  /** Unlike `#current`, this stays after a failure. */
+  #lastOpened: OpenSeries | null = null;
   #stoppedAt: number | null = null;
 
   /** The failures since the archive was last up to date. Each one doubles the backoff. */
@@ -125,13 +127,22 @@ export class Archiver {
     while (this.#host.now() < this.deadline('cluster')) {
       try {
         this.#current = yield* this.#open();
+        this.#lastOpened = this.#current;
         yield* this.#follow(this.#current);
         return 'current';
       } catch (error) {
         yield* this.#recover(error);
       }
     }
-    return this.#isUnsaved || this.#isDamaged ? 'unsaved' : 'collected';
+    if (this.#isDamaged) return 'damaged';
+    return this.#isUnsaved || this.#lastOpened === null ? 'unsaved' : 'collected';
+  }
+
+  /** The last revisions that were saved and collected. Null until this run has begun or continued a series. */
+  get revisions(): { readonly saved: number; readonly collected: number } | null {
+    if (this.#lastOpened === null) return null;
+    const { writer, collector } = this.#lastOpened;
+    return { saved: writer.last.revision, collected: collector.end.revision };
   }
 
   /** Continues the last series if the cluster allows that. Otherwise begins a new series with a base. */

@@ -146,6 +146,16 @@ test.each([
   expect([archiver.outcome, restored()]).toEqual([outcome, revision]);
 });
 
+test('a stop before the first file does not count as saved', () => {
+  world = new World(new Random(1), {});
+  world.faults.storeDownUntil = Infinity;
+  archiver = world.start();
+  world.run(1_000);
+  archiver.stop();
+  world.run(21_000);
+  expect(archiver.outcome).toBe('unsaved');
+});
+
 test('a restored cluster is saved as a new life, and the old one never expires', () => {
   start({ retentionMs: 0 });
   world.history = world.history.fork(2, 3);

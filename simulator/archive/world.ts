@@ -98,7 +98,8 @@ export class World implements Surroundings {
     this.processes.delete(archiver);
     this.log(`an archiver ends as ${outcome ?? ''}`);
     // What a watch of etcd delivers is collected only when etcd has confirmed its history.
-    if (outcome === 'unsaved' || delivered === null || delivered.history.origin === null) return;
+    const isSaved = outcome === 'current' || outcome === 'collected';
+    if (!isSaved || delivered === null || delivered.history.origin === null) return;
     const { history, revision } = delivered;
     this.claims.push({ life, history, at: this.now, moment: { kind: 'revision', revision } });
   }

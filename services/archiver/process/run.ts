@@ -21,8 +21,17 @@ import { createStorePort, ScratchFile } from './store-port.js';
 const REPORT_TIMEOUT_MS = 5_000;
 const DAY_MS = 86_400_000;
 
+/** What a run has saved. */
+export interface Ending {
+  readonly outcome: Outcome;
+  /** Null if this run has saved nothing. */
+  readonly savedRevision: number | null;
+  /** The newest revision that the cluster is known to have reached, or 0. */
+  readonly newestRevision: number;
+}
+
 /** Runs until the signal of the invocation aborts, and then saves. Throws `InvalidLocation`. */
-export async function runArchiver(invocation: Invocation, location: string): Promise<Outcome> {
+export async function runArchiver(invocation: Invocation, location: string): Promise<Ending> {
   const { settings, signal, print } = invocation;
   const aborters = { cluster: new AbortController(), store: new AbortController() };
   // Many concurrent requests share a signal, which Node would report as a leak.
@@ -59,8 +68,15 @@ export async function runArchiver(invocation: Invocation, location: string): Pro
   const retentionMs = settings.archiveDays * DAY_MS;
   const archiver = new Archiver(host, { ...SIZES, location, intervalMs, retentionMs });
   const timers: NodeJS.Timeout[] = [];
+  // The archiver may wait for the store until the end, so a second connection asks how far the cluster is.
+  const secondPort = new ClusterPort(invocation, aborters.cluster.signal);
+  let revisionAtStop = Promise.resolve<number | null>(null);
   const stop = (): void => {
     archiver.stop();
+    revisionAtStop = unlessAborted(aborters.cluster.signal, async () => {
+      await secondPort.connect();
+      return secondPort.readRevision();
+    }).catch(() => null);
     for (const port of ['cluster', 'store'] as const) {
       const reason = new Error(`the ${port} has not answered in time for the stop`);
       const leftMs = archiver.deadline(port) - host.now();
@@ -71,22 +87,33 @@ export async function runArchiver(invocation: Invocation, location: string): Pro
   signal.addEventListener('abort', stop);
   const stopWarning = warnDaily('the archiver', [identity], (message) => host.log(message));
   try {
-    return await drive(archiver.run(), (call) => {
+    const outcome = await drive(archiver.run(), (call) => {
       const perform = () => dispatch(ports, call);
       return call.port === 'clock' ? perform() : unlessAborted(aborters[call.port].signal, perform);
     });
+    const { saved = null, collected = 0 } = archiver.revisions ?? {};
+    const reached = outcome === 'current' ? null : await revisionAtStop;
+    return {
+      // If the cluster has answered, it is not the reason why the archive is behind.
+      outcome: outcome === 'collected' && reached !== null ? 'unsaved' : outcome,
+      savedRevision: saved,
+      newestRevision: Math.max(collected, reached ?? 0),
+    };
   } finally {
     signal.removeEventListener('abort', stop);
     for (const timer of timers) clearTimeout(timer);
     for (const aborter of Object.values(aborters)) aborter.abort();
     stopWarning();
     identity?.close();
-    await ports.cluster.close();
+    await Promise.all([ports.cluster.close(), secondPort.close()]);
   }
 }
 
 /** Rejects at the abort, even if the call ignores its signal. */
-function unlessAborted(signal: AbortSignal, perform: () => unknown): Promise<unknown> {
+function unlessAborted<Result>(
+  signal: AbortSignal,
+  perform: () => Result | Promise<Result>,
+): Promise<Result> {
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
     const abort = (): void => reject(signal.reason as Error);

@@ -14,7 +14,8 @@ export class ArchiveBench {
   /** What the archiver has logged since its last start. */
   log = '';
   #directory = '';
-  stop = (): Promise<void> => Promise.resolve();
+  /** Stops the archiver, and expects this exit status; by default 0. */
+  stop: (status?: number) => Promise<void> = () => Promise.resolve();
 
   constructor() {
     beforeEach(() => {
@@ -47,9 +48,10 @@ export class ArchiveBench {
       signal: interrupt.signal,
       onStderr: (text) => (this.log += text),
     });
-    this.stop = async () => {
+    this.stop = async (status = 0) => {
+      this.stop = () => Promise.resolve();
       interrupt.abort();
-      expect((await ended).status).toBe(0);
+      expect(await ended).toMatchObject({ status });
     };
     await this.untilLogged(expected);
   }

@@ -216,7 +216,8 @@ describe('the archive', () => {
       afterTest(() => bench.run('auth disable', root));
       expect((await bench.run('user add eve secret', root)).status).toBe(0);
       await bench.start('only the role root', '--user=eve:secret');
-      await bench.stop();
+      await bench.stop(8);
+      expect(bench.log).toMatch(/stopped; this run has saved NOTHING\n$/);
       await bench.start('continuing', root);
       await untilSaved('"eve"');
       expect(JSON.stringify(await bench.restore())).toMatch(/"enabled":true.*"verifier":"\$2/);
@@ -403,6 +404,31 @@ describe('the archive', () => {
     }
     expect(await archiver).toMatchObject({ status: 0 });
     expect((await bench.restoreModel()).size).toBe(1);
+  });
+
+  test('the last line says what is not saved, also if the archiver could not collect it', async () => {
+    const { cluster, connect } = await emptyCluster({ nodes: 1 });
+    const client = await connect();
+    bench.endpoints = cluster.endpoints.join();
+    await bench.start('wrote the base');
+    const saved = await client.put('a', 'saved');
+    await bench.untilArchived(saved);
+    await bench.stop();
+    expect(bench.log).toContain(
+      `stopped; the archive has all writes, up to revision ${saved.revision}\n`,
+    );
+    await bench.start('continuing', '--timeout=1s');
+    // The archiver closes its series when the cluster fails. Without its folder, it cannot continue that series.
+    const name = cluster.nodes[0]?.name ?? '';
+    await cluster.kill(name);
+    await bench.untilLogged('next attempt in 0.5 s');
+    renameSync(bench.folder, `${bench.folder}-away`);
+    await cluster.start(name);
+    const { revision } = await client.put('a', 'not saved');
+    await bench.stop(8);
+    expect(bench.log).toContain(
+      `stopped; the archive ends at revision ${saved.revision}; the changes from there to revision ${revision} are NOT saved\n`,
+    );
   });
 
   test('the archiver goes on while a renewal of its certificate is half written', async () => {

@@ -2,17 +2,11 @@
 import { describePosition } from '#services/archiver/archive.js';
 import { listLives } from '#services/archiver/moments.js';
 import { verifyLife, type Verification } from '#services/archiver/verify.js';
-import { runArchiver } from '#services/archiver/process/run.js';
+import { runArchiver, type Ending } from '#services/archiver/process/run.js';
 import { readArchive } from '../archive/archive.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { withSubcommands, type Actions } from '../subcommands.js';
-
-const STOP_MESSAGES = {
-  current: 'stopped; the archive has all writes',
-  collected: 'stopped; all collected changes are saved, but the cluster may have later ones',
-  unsaved: 'stopped; the archive is damaged, or collected changes are NOT saved',
-};
 
 const ACTIONS: Actions<(invocation: Invocation, location: string) => Promise<ExitCode>> = {
   run: ['LOCATION', runUntilStopped],
@@ -57,12 +51,25 @@ async function runUntilStopped(invocation: Invocation, location: string): Promis
   const terminate = (): void => terminated.abort();
   process.on('SIGTERM', terminate);
   try {
-    const outcome = await runArchiver(invocation.until(terminated.signal), location);
-    invocation.print.note(`${new Date().toISOString()} ${STOP_MESSAGES[outcome]}`);
-    return outcome === 'unsaved' ? ExitCode.notWritten : ExitCode.ok;
+    const ending = await runArchiver(invocation.until(terminated.signal), location);
+    invocation.print.note(`${new Date().toISOString()} stopped; ${describeEnding(ending)}`);
+    return ['current', 'collected'].includes(ending.outcome) ? ExitCode.ok : ExitCode.notWritten;
   } finally {
     process.off('SIGTERM', terminate);
   }
+}
+
+function describeEnding({ outcome, savedRevision: saved, newestRevision: newest }: Ending): string {
+  if (outcome === 'damaged')
+    return 'the archive is DAMAGED; "archive verify" lists the revisions that it still has';
+  if (saved === null)
+    return `this run has saved NOTHING${newest > 0 ? `, and the cluster is at revision ${newest}` : ''}`;
+  if (outcome === 'current') return `the archive has all writes, up to revision ${saved}`;
+  if (outcome === 'collected')
+    return `the archive ends at revision ${saved}; the cluster does not answer, and may have later writes`;
+  // A change of users has no revision.
+  if (newest <= saved) return `any changes after revision ${saved} are NOT saved`;
+  return `the archive ends at revision ${saved}; the changes from there to revision ${newest} are NOT saved`;
 }
 
 async function verify(invocation: Invocation, location: string): Promise<ExitCode> {

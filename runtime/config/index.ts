@@ -43,7 +43,7 @@ export {
   readLocalCluster,
   type LocalCluster,
 } from './local-cluster.js';
-export { prefixedName } from './sources/names.js';
+export { HTTP_PROXY_VARIABLE, prefixedName } from './sources/names.js';
 export type { SettingTable } from './setting.js';
 export { CLIENT_SETTINGS, NODE_SETTINGS, PROXY_SETTINGS } from './settings/index.js';
 export { asksForHelp } from './sources/sources.js';

@@ -8,11 +8,11 @@ const DROP_IN = 'units/relevo-archive.service.d/location.conf';
 /** Its `restore` records the arguments and some variables as the identity of the node. */
 const CLIENT = `import { mkdirSync, writeFileSync } from 'node:fs';
 const [command, source, directory, ...options] = process.argv.slice(2);
-const { NODE_ID, AWS_SECRET_ACCESS_KEY, RELEVO_USER } = process.env;
+const { NODE_ID, AWS_SECRET_ACCESS_KEY, RELEVO_USER, https_proxy } = process.env;
 if (command === 'restore') {
   mkdirSync(directory, { recursive: true });
   if (source.endsWith('damaged')) process.exit(2);
-  const words = [NODE_ID, source, ...options, AWS_SECRET_ACCESS_KEY, RELEVO_USER];
+  const words = [NODE_ID, source, ...options, AWS_SECRET_ACCESS_KEY, RELEVO_USER, https_proxy];
   writeFileSync(directory + '/identity.json', words.filter(Boolean).join(' '));
 }`;
 
@@ -22,7 +22,7 @@ beforeEach(() => {
   writeFileSync(host.path('opt/releases/first/lib/bin/client.mjs'), CLIENT);
   writeFileSync(
     host.path('keys'),
-    '# S3\r\nRELEVO_USER=root:x\r\nexport AWS_SECRET_ACCESS_KEY="a/b="',
+    '# S3\r\nRELEVO_USER=root:x\r\nhttps_proxy=p:3128\r\nexport AWS_SECRET_ACCESS_KEY="a/b="',
   );
 });
 afterEach(() => {
@@ -40,9 +40,9 @@ const identity = () => host.read('data/data/identity.json');
 const count = (call: RegExp) => host.calls().filter((each) => call.test(each)).length;
 
 describe('--restore', () => {
-  test('restores as this node, with the keys for S3, and then starts it', () => {
+  test('restores as this node, with the keys and the HTTP proxy for S3, and then starts it', () => {
     install(`--restore s3://b/a --at 7 --archive-env ${host.path('keys')}`);
-    assert.equal(identity(), '2 s3://b/a --at 7 a/b=');
+    assert.equal(identity(), '2 s3://b/a --at 7 a/b= p:3128');
     assert.match(host.calls().join('\n'), /^chown -hR relevo:relevo [^]*^systemctl start/m);
     expect(readdirSync(host.path('data'))).toEqual(['VOLUME', 'data']);
   });

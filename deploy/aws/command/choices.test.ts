@@ -57,3 +57,14 @@ test('refuses an archive without a login, if the user has one', async () => {
   );
   await expect(check).rejects.toThrow('the archiver needs one too');
 });
+
+test('checks a backup in S3 through the HTTP proxy of this machine, not that of the hosts', async () => {
+  const archiveEnv = 'AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b\nhttps_proxy=socks5://hosts';
+  const { env } = process;
+  process.env = { PATH: env['PATH'], HTTPS_PROXY: 'socks5://laptop' };
+  const restore = { source: 's3://bucket', options: [] };
+  const check = checkChoices({ restore }, { settings: '', archiveEnv }).finally(
+    () => (process.env = env),
+  );
+  await expect(check).rejects.toThrow('HTTPS_PROXY must be a URL');
+});

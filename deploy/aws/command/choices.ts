@@ -7,7 +7,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { parse } from 'dotenv';
-import { ConfigError, loadNodeChoices, loadProxyConfig } from '#runtime/config/index.js';
+import {
+  ConfigError,
+  HTTP_PROXY_VARIABLE,
+  loadNodeChoices,
+  loadProxyConfig,
+} from '#runtime/config/index.js';
 import { FILES, type Choices, type Restore } from './plan.js';
 import { Failure, relevo } from './terminal.js';
 
@@ -85,10 +90,14 @@ export async function checkChoices({ archive, restore }: Choices, files: UserFil
     if (restore === undefined) return;
     console.log(`Checking ${restore.source} ...`);
     const words = ['restore', restore.source, 'data', '--node-id', '6787', ...restore.options];
-    // As on a host, none of this machine's settings and credentials count.
+    // As on a host, none of this machine's settings and credentials count. But only its own HTTP proxy can work here.
+    const variables = [
+      ...Object.entries(credentials).filter(([name]) => !HTTP_PROXY_VARIABLE.test(name)),
+      ...Object.entries(process.env).filter(([name]) => HTTP_PROXY_VARIABLE.test(name)),
+    ];
     await relevo(words, {
       cwd: scratch,
-      env: { PATH: process.env['PATH'], HOME: scratch, ...credentials },
+      env: { PATH: process.env['PATH'], HOME: scratch, ...Object.fromEntries(variables) },
     });
   } finally {
     rmSync(scratch, { recursive: true });

@@ -144,6 +144,25 @@ describe("an application's .env", () => {
   });
 });
 
+test('the variables of an HTTP proxy stop no program, and no warning shows their values', () => {
+  const environment = { HTTPS_PROXY: 'http://u:secret@p', http_proxy: 'http://p', NO_PROXY: '*' };
+  write(
+    stood,
+    Object.entries(environment)
+      .map((pair) => pair.join('='))
+      .join('\n'),
+  );
+  writeFileSync(join(stood, 'package.json'), '{ "name": "relevo" }');
+  expect(complaintOf(() => loadClientConfig([], environment, stood))).toBe('');
+  for (const load of [loadNodeConfig, loadProxyConfig]) {
+    expect(load([], environment, stood).warnings).toEqual(
+      Object.keys(environment).map(
+        (name) => `${name} in .env is ignored: for S3, set it in the environment`,
+      ),
+    );
+  }
+});
+
 describe('the nearest name', () => {
   test('is proposed for a flag too', () => {
     const complaint = complaintOf(() => loadNodeConfig(['--electon-timeout', '1s'], {}, stood));

@@ -9,7 +9,7 @@ import { parse } from 'dotenv';
 import { ownerProblem } from '../../lifecycle/file-owner.js';
 import { adviceForVariable } from '../etcd-flags.js';
 import { belongsToApplication, COMMON_NAMES } from './application-env.js';
-import { variableNames, PREFIX, type Environment } from './names.js';
+import { HTTP_PROXY_VARIABLE, variableNames, PREFIX, type Environment } from './names.js';
 import { nearest } from '../../text/nearest.js';
 import { toUtf8 } from '../../text/encoding.js';
 import type { Problem } from '../problem.js';
@@ -93,7 +93,10 @@ export function readDotEnv(
   for (const name of Object.keys(values)) {
     const expected = strictness === 'ours' ? checkSettingName(name) : checkClientName(name);
     if (expected === null) continue;
-    if (!isShared || isMisspeltWithPrefix(name))
+    // Docker Compose reads the same file, and may need these.
+    if (!isShared && HTTP_PROXY_VARIABLE.test(name))
+      warnings.add(`${name} in ${DOT_ENV} is ignored: for S3, set it in the environment`);
+    else if (!isShared || isMisspeltWithPrefix(name))
       problems.push({ name, given: `in ${file}`, expected });
     else if (!isForeign(name)) warnings.add(`${name} in ${DOT_ENV} is ignored: ${expected}`);
   }

@@ -9,6 +9,9 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 export const PREFIX = 'RELEVO_';
 
+/** Matches the variables that choose an HTTP proxy for requests to S3. They are not settings of Relevo. */
+export const HTTP_PROXY_VARIABLE = /^(?:https?|no)_proxy$/i;
+
 export function prefixedName(name: string): string {
   return name.startsWith(PREFIX) ? name : `${PREFIX}${name}`;
 }

@@ -128,6 +128,7 @@ describe('the package', () => {
       expect.arrayContaining([
         '@grpc/grpc-js',
         '@aws-sdk/nested-clients',
+        'https-proxy-agent',
         'winston',
         'bcryptjs',
         'preact',

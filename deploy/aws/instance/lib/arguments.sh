@@ -88,7 +88,7 @@ read_option_with_value() {
       NEW_ARCHIVE_ENV=$2
       if [[ ! -f $2 ]]; then
         problems+=("$1 $2: there is no such file")
-      elif grep -qvE '^((export )?[A-Z][A-Z0-9_]*=|[[:space:]]*(#|$))' "$2"; then
+      elif grep -qvE '^((export )?([A-Z][A-Z0-9_]*|(https?|no)_proxy)=|[[:space:]]*(#|$))' "$2"; then
         problems+=("$1 $2: each line must be NAME=value")
       fi
       ;;

@@ -1,4 +1,5 @@
 /** Configures the AWS SDK. Only the first request to S3 loads this file (docs/decisions.md#aws-sdk). */
+import type { Agent } from 'node:http';
 import process from 'node:process';
 import { S3 } from '@aws-sdk/client-s3';
 
@@ -16,6 +17,15 @@ export async function createClient(): Promise<S3> {
   const endpoint = await config.serviceConfiguredEndpoint?.();
   if (endpoint !== undefined && !(/^https?:\/\//.test(endpoint) && URL.canParse(endpoint)))
     throw new Error('AWS_ENDPOINT_URL must be a URL, such as https://s3.example.com');
+  const agents = await proxyAgents();
+  const requestHandler = {
+    connectionTimeout: CONNECT_TIMEOUT_MS,
+    socketTimeout: IDLE_TIMEOUT_MS,
+    ...agents,
+  };
+  // The SDK passes its configuration on to the sources of credentials, and those for STS and SSO read this property.
+  // It asks for the role of an instance or a container without the proxy.
+  const forCredentials = { clientConfig: { requestHandler } };
   return new S3({
     region:
       process.env['AWS_REGION'] ||
@@ -29,6 +39,19 @@ export async function createClient(): Promise<S3> {
     responseChecksumValidation: 'WHEN_REQUIRED',
     // See s3-retries.ts.
     maxAttempts: 1,
-    requestHandler: { connectionTimeout: CONNECT_TIMEOUT_MS, socketTimeout: IDLE_TIMEOUT_MS },
+    requestHandler,
+    // With the header Expect, HttpProxyAgent garbles a large upload.
+    ...(agents.httpAgent !== undefined && { expectContinueHeader: false }),
+    ...forCredentials,
   });
+}
+
+/** Without a proxy, the SDK keeps its own agents. */
+async function proxyAgents(): Promise<{ httpAgent?: Agent; httpsAgent?: Agent }> {
+  if (!Object.keys(process.env).some((name) => /^https?_proxy$/i.test(name))) return {};
+  // If this is set when they load, the libraries print the proxy's password.
+  delete process.env['DEBUG'];
+  const { ProxyAgent } = await import('./proxy-agent.js');
+  const agent = new ProxyAgent({ keepAlive: true });
+  return { httpAgent: agent, httpsAgent: agent };
 }

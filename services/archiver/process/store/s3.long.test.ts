@@ -5,13 +5,14 @@ import { buffer } from 'node:stream/consumers';
 import { types } from 'node:util';
 import { ArchiveBench } from '#testing/end-to-end/commands/archive-bench.js';
 import { readModel } from '#testing/end-to-end/commands/random-history.js';
-import { ownCluster, until } from '#testing/end-to-end/fixture.js';
+import { afterTest, ownCluster, until } from '#testing/end-to-end/fixture.js';
 import { portsOfCluster } from '#testing/end-to-end/temporary.js';
 import { needs } from '#testing/jest/needs.js';
 import { createStorePort } from '../store-port.js';
 import { openTarget } from './index.js';
 import type { Target } from './target.js';
 import { sha256Of, testContract, uploadOf } from './testing/contract.js';
+import { ForwardProxy } from './testing/forward-proxy.js';
 import { Relay, s3Error, TEMPORARY_FAULTS, type Fault } from './testing/relay.js';
 import { HAS_SEAWEED, KEYS, startSeaweed, type Seaweed } from './testing/seaweed.js';
 
@@ -101,6 +102,31 @@ needs('weed, from the conda-forge package seaweedfs', HAS_SEAWEED)('a bucket', (
 
   describe('with a cluster', () => {
     const bench = new ArchiveBench();
+
+    test('HTTP_PROXY carries the requests to S3, and none to the cluster', async () => {
+      const { cluster, connect } = await ownCluster({ nodes: 1 });
+      const proxy = new ForwardProxy();
+      const [url, before] = [await proxy.listen(), { ...process.env }];
+      const endpoint = `http://s3.invalid:${server.port}`;
+      // grpc-js reads only the names in lower case.
+      const variables = { http_proxy: url, https_proxy: url, no_proxy: '', NO_PROXY: '' };
+      Object.assign(process.env, variables, { AWS_ENDPOINT_URL_S3: endpoint });
+      afterTest(() => {
+        for (const name of Object.keys(variables)) Reflect.deleteProperty(process.env, name);
+        Object.assign(process.env, before);
+        proxy.close();
+      });
+      bench.endpoints = cluster.endpoints.join();
+      bench.folder = `s3://plain/${prefix}`;
+      await bench.start('wrote the base');
+      const client = await connect();
+      await client.put('a', 'saved');
+      await bench.stop();
+      expect(await bench.restoreModel()).toEqual(await readModel(client));
+      expect(await target.create('large', LARGE)).toBe(true);
+      expect(await hashOf('large')).toBe(LARGE.sha256);
+      expect(proxy.requests.filter((line) => !line.includes(` ${endpoint}/`))).toEqual([]);
+    });
 
     test('archive and restore work while every third request fails, and files are read concurrently', async () => {
       const { cluster, connect } = await ownCluster({ nodes: 1 });

@@ -22,6 +22,7 @@ const PARTS_MAX = 10_000;
 const CONCURRENT_PARTS = 3;
 const CLEAN_UP_TIMEOUT_MS = 2_000;
 const NOT_FOUND = 404;
+const PROXY_AUTHENTICATION_REQUIRED = 407;
 const PRECONDITION_FAILED = 412;
 /** Matches `FILE` and `FOLDER/FILE`, but no deeper object and no folder marker. */
 const LISTED_NAME = /^([^/]+\/)?[^/]+$/;
@@ -232,6 +233,8 @@ function describeFailure({ name, message, code, $metadata }: S3Failure): string 
     return `no credentials for S3 (${reason}); set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or give this host an IAM role`;
   const status = $metadata?.httpStatusCode;
   if (status === undefined) return reason;
+  if (status === PROXY_AUTHENTICATION_REQUIRED)
+    return 'the proxy of HTTP_PROXY answered with 407 (Proxy Authentication Required)';
   // The answer to HEAD has no body, and so no reason.
   const text = reason === 'UnknownError' ? (STATUS_CODES[status] ?? reason) : reason;
   return `S3 answered with ${status}: ${text}`;

@@ -40,7 +40,8 @@ LOCATION/life-ID. To read one of several lives, give that folder as LOCATION.
 
 LOCATION is a folder, or s3://BUCKET/PATH. Credentials for S3 come from
 AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, from ~/.aws (AWS_PROFILE), or from
-an IAM role. AWS_ENDPOINT_URL names another server than Amazon's.`,
+an IAM role. AWS_ENDPOINT_URL names another server than Amazon's.
+Requests to S3 obey HTTPS_PROXY, HTTP_PROXY and NO_PROXY.`,
   },
 );
 

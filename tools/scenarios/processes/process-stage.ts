@@ -27,7 +27,8 @@ import { NodeViews } from './node-views.js';
 
 /** The polling interval. More frequent polls would slow down the nodes. */
 const POLL_INTERVAL_MS = 20;
-const TRANSFER_MS_MAX = 10_000;
+/** After a stall of its disk, a node is not ready to lead for ten times DISK_STALL. */
+const TRANSFER_MS_MAX = 25_000;
 const TRANSFER_PAUSE_MS = 200;
 /** The timeout for the start of all nodes. If one has ended instead, the scenario shows the reason from its log. */
 const START_MS_MAX = 20_000;

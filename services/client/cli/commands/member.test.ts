@@ -215,6 +215,12 @@ describe('replace', () => {
     expect(asked).toEqual(['add 6788', 'promote 6788', 'add 6790', 'promote 6790']);
   });
 
+  test.each(['0x2', '02', '2.0'])('does not take %s for the id of a removed member', async (id) => {
+    const { exit, err } = await world.run('member', 'replace', id);
+    expect({ exit, asked }).toEqual({ exit: 2, asked: [] });
+    expect(err).toContain('there is no member');
+  });
+
   test('begins anew for a learner that has lost its disk', async () => {
     members.push(member(4, 'dot', { learner: true }));
     const state = { ...unknownNodeState(4, 'dot'), problem: 'refused' };

@@ -197,7 +197,7 @@ async function findReplacedNode(
   nameOrId: string,
 ): Promise<ReplacedNode> {
   const isMember = list.members.some((each) => hasNameOrId(each, nameOrId));
-  const givenId = Number(nameOrId);
+  const givenId = /^[1-9]\d*$/.test(nameOrId) ? Number(nameOrId) : NaN;
   // No member has ever had an id from `nextId` on, so such an id is a typing error.
   const mayBeOldId = Number.isInteger(givenId) && givenId >= 1 && givenId < list.nextId;
   if (!isMember && mayBeOldId) {

@@ -86,6 +86,11 @@ test('the doctor does not advise to add a node at the address of a member', () =
     'the cluster expects node 4 there; the log of node 3 names the settings to use',
     'stop it, or add it with `member add 5=eve:6787` and `member promote 5`',
   ]);
+
+  const waiting = evaluateHealth([{ ...node, state: { ...state, membersWithoutAddress: '6' } }]);
+  expect(checkNonMembers({ ...view, ...waiting, nonMembers: '5=eve:6787' }, String)).toMatchObject([
+    { remedy: expect.stringContaining('waits for node 6') as string },
+  ]);
 });
 
 type Report = Partial<NodeState> & { readonly clusterId: string };

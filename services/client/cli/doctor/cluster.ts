@@ -119,17 +119,23 @@ export function checkNonMembers(
 ): Finding[] {
   // A node with the data of another cluster must not be added.
   if (nonMembers === undefined || conflict !== undefined) return [];
+  const awaited = nodes.flatMap(({ state }) => state?.membersWithoutAddress ?? [])[0];
   return (parseNodeList(nonMembers) ?? []).map((node) => {
     const add = format(`member add ${shellQuote(formatNodeList([node]))}`);
     const promote = format(`member promote ${node.id}`);
     const address = endpointText(node.host, node.port);
     const expected = nodes.find((each) => each.address === address)?.state;
+    const readLog = `the log of node ${node.id} names the settings to use`;
+    let remedy = `stop it, or add it with \`${add}\` and \`${promote}\``;
+    if (expected !== undefined)
+      remedy = `the cluster expects node ${expected.nodeId} there; ${readLog}`;
+    // To add this node too would leave two members for one host.
+    else if (awaited)
+      remedy = `the cluster waits for node ${awaited}, which has no address yet; ${readLog}`;
     return badFinding(
       `node ${node.id}`,
       `it runs at ${address}, but it is not a member, so it gets no data`,
-      expected === undefined
-        ? `stop it, or add it with \`${add}\` and \`${promote}\``
-        : `the cluster expects node ${expected.nodeId} there; the log of node ${node.id} names the settings to use`,
+      remedy,
     );
   });
 }

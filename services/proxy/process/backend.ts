@@ -2,6 +2,7 @@
  * The interface between the proxy and its back end, which is Relevo's nodes (nodes/) or an etcd cluster (over-etcd/).
  * start.ts creates one of the two back ends. The rest of the proxy works in the same way with both.
  */
+import type { NodeAddress } from '#runtime/config/node-list.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';
 import type { Admitted } from '#core/admission/admission.js';
 import type { MethodName } from '#core/api/methods.js';
@@ -61,6 +62,8 @@ export interface ProxyContext {
   readonly scheme: 'http' | 'https';
   /** Returns the `host:port` of all proxies. */
   readonly advertised: () => readonly string[];
+  /** The setting NODES. */
+  readonly configuredNodes: readonly NodeAddress[];
   /** Resolves with whether clients reach this proxy at this name or IP address. Rejects if DNS fails. */
   readonly isOwnHost: (host: string) => Promise<boolean>;
   readonly clusterView: () => ClusterView;

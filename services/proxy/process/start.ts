@@ -355,6 +355,7 @@ export class RunningProxy {
       upstream: this.#upstream,
       scheme,
       advertised: () => listAdvertised(this.#config, this.port),
+      configuredNodes: this.#config.nodes,
       isOwnHost: (host) => listensAt(this.#config.host, host),
       clusterView: this.#clusterView,
       shutdown: this.#shutdown,

@@ -178,5 +178,18 @@ describe('an operator of etcd', () => {
     expect(statuses.map(({ errors = [] }) => errors)).toEqual(
       cluster.nodes.map(({ id }) => (id === dead.id ? [error] : [])),
     );
+
+    // The proxy on the retired host still runs. No script may take it for a proxy of another member.
+    await subjects[0]?.exact('Cluster/MemberRemove', { ID: String(dead.id) });
+    const kept = cluster.nodes.flatMap(({ id }, at) =>
+      id === dead.id ? [] : [{ ID: String(id), clientURLs: [`http://${cluster.endpoints[at]}`] }],
+    );
+    for (const subject of subjects) {
+      await subject.exact('KV/Put', { key: Buffer.from('a') });
+      expect(await subject.exact('Cluster/MemberList', { linearizable: true })).toMatchObject({
+        members: kept,
+      });
+    }
+    expect((await readStatuses()).map(({ header }) => header.member_id)).toEqual(ids);
   });
 });

@@ -34,7 +34,7 @@ import { extractPairs } from '../api/range-stream.js';
 import type { ProxyContext } from '../backend.js';
 import type { NodeCluster } from './cluster.js';
 import type { ClusterFacts } from './cluster-facts.js';
-import { OwnMember } from './member-proxies.js';
+import { OwnMember, withRemovedNodes } from './member-proxies.js';
 import { isNodeId } from './members.js';
 
 export function createMaintenanceHandlers(cluster: NodeCluster, proxy: ProxyContext) {
@@ -44,7 +44,8 @@ export function createMaintenanceHandlers(cluster: NodeCluster, proxy: ProxyCont
     Status: withDecoding(METHODS.Status, async (_request, call) => {
       if (facts.representative === null) throw noNodeError();
       const description = await cluster.describe('best-effort', call);
-      const member = await ownMember.find(description.members, proxy.advertised());
+      const nodes = withRemovedNodes(description.members, proxy.configuredNodes);
+      const member = await ownMember.find(nodes, proxy.advertised());
       return member === null
         ? buildStatus(facts, description)
         : buildMemberStatus(facts, description, member, proxy.clusterView());

@@ -1,5 +1,6 @@
 import type { MemberDescription } from '#proto/generated/messages.js';
-import { listEndpointsOf, OwnMember } from './member-proxies.js';
+import { parseNodeList } from '#runtime/config/node-list.js';
+import { listEndpointsOf, OwnMember, withRemovedNodes } from './member-proxies.js';
 
 const membersAt = (hosts: string, third: Partial<MemberDescription> = {}): MemberDescription[] =>
   hosts.split(' ').map((host, at) => ({
@@ -33,6 +34,16 @@ test.each([
 ])('the list of members with %s', (_, members, endpoints, expected) => {
   const rows = members.map((member) => listEndpointsOf(member, members, endpoints.split(' ')));
   expect(rows.map((row) => row.join(' '))).toEqual(expected);
+});
+
+test('a proxy beside a removed node is in no row, unless a member has taken its host', () => {
+  const nodes = parseNodeList('1=a:6787,2=b:6787,3=c:6787') ?? [];
+  const rowsOf = (members: MemberDescription[]) =>
+    members.map((each) =>
+      listEndpointsOf(each, withRemovedNodes(members, nodes), ['a:1', 'b:1', 'c:1']).join(' '),
+    );
+  expect(rowsOf(membersAt('a b'))).toEqual(['a:1', 'b:1']);
+  expect(rowsOf(membersAt('a b c', { id: 4 }))).toEqual(['a:1', 'b:1', 'c:1']);
 });
 
 describe('the member for which a proxy speaks', () => {

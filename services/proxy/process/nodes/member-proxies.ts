@@ -1,15 +1,39 @@
 /**
  * Decides which proxy speaks for which member. etcd's tools assume that one address is one member: they look a member
  * up by its address, and ask each address whether it leads. So a proxy whose host is the host of exactly one member
- * speaks for that member. Any other proxy is listed with all members, and speaks for the leader.
+ * speaks for that member. A proxy beside a removed member is in no row, and does not lead: a script that retires its
+ * host would otherwise find it in the row of a healthy member. Any other proxy is listed with all members, and speaks
+ * for the leader.
  *
  * Hosts are compared as text, so that all proxies give the same list, whatever their DNS says.
  */
 import type { MemberDescription } from '#proto/generated/messages.js';
-import { parseNodeAddress } from '#runtime/config/node-list.js';
+import {
+  formatNodeAddress,
+  parseNodeAddress,
+  type NodeAddress,
+} from '#runtime/config/node-list.js';
 import { hostOf } from '#runtime/text/addresses.js';
 
 type Members = readonly MemberDescription[];
+
+/**
+ * Adds the nodes of the setting NODES that are no longer members, unless a member has their host. They have no name,
+ * like a member that has never started.
+ */
+export function withRemovedNodes(members: Members, nodes: readonly NodeAddress[]): Members {
+  const hosts = members.map(({ address }) => parseNodeAddress(address)?.host);
+  const removed = nodes
+    .filter(({ id, host }) => !hosts.includes(host) && members.every((each) => each.id !== id))
+    .map((node) => ({
+      id: node.id,
+      name: '',
+      address: formatNodeAddress(node),
+      peerUrls: [],
+      isLearner: false,
+    }));
+  return [...members, ...removed];
+}
 
 function findMemberBeside(endpoint: string, members: Members): MemberDescription | null {
   const host = hostOf(endpoint);

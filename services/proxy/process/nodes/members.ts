@@ -14,7 +14,7 @@ import { AdjustedError, apiError } from '../api/errors.js';
 import type { ApiCall } from '../api/handler.js';
 import type { ProxyContext } from '../backend.js';
 import type { NodeCluster } from './cluster.js';
-import { listEndpointsOf } from './member-proxies.js';
+import { listEndpointsOf, withRemovedNodes } from './member-proxies.js';
 
 export function createMemberHandlers(cluster: NodeCluster, proxy: ProxyContext) {
   // As in etcd, these headers have no revision.
@@ -57,10 +57,14 @@ export function isNodeId(id: Int64): id is number {
 function toEtcdMember(
   member: MemberDescription,
   members: readonly MemberDescription[],
-  { advertised, scheme }: ProxyContext,
+  { advertised, configuredNodes, scheme }: ProxyContext,
 ): Member {
   const { id, name, isLearner } = member;
-  const endpoints = listEndpointsOf(member, members, advertised());
+  const endpoints = listEndpointsOf(
+    member,
+    withRemovedNodes(members, configuredNodes),
+    advertised(),
+  );
   const clientURLs = endpoints.map((endpoint) => `${scheme}://${endpoint}`);
   return { ID: id, name, isLearner, peerURLs: listPeerUrls(member, scheme), clientURLs };
 }

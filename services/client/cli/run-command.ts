@@ -198,19 +198,27 @@ async function invoke(
       throw await withPermissions(error, invocation);
     }
   });
-  if (command.savesData !== true || settings.consistency === 'stale') return running;
+  if (command.savesData !== true) return running;
   return running.catch(async (error: unknown) => {
-    throw await withStaleAdvice(error, settings, context);
+    throw await withRescueAdvice(error, settings, context);
   });
 }
 
-/** Tries both kinds of read first. A stale one does not help if no node answers, or if the user needs a new login. */
-async function withStaleAdvice(
+/** Says how to save the data without a leader. It tries a stale read first, which does not help if no node answers. */
+async function withRescueAdvice(
   error: unknown,
   settings: Settings,
   { connections, signal }: CommandContext,
 ): Promise<unknown> {
   if (!(error instanceof RelevoError) || error.outcome !== 'not-done') return error;
+  const reason = error.message.replace(/; nothing happened: .*/, '');
+  if (error.code === 'no-leader' && settings.user !== null) {
+    return new StatusUnavailable(
+      `${reason}\nA login with a password needs a leader. To save the data that a node still has, run on its host: relevo recover DATA_DIR backup.jsonl`,
+    );
+  }
+  if (settings.consistency === 'stale') return error;
+
   const limit = AbortSignal.any([signal, AbortSignal.timeout(TRIAL_READS_MS)]);
   const works = (consistency: Settings['consistency']): Promise<boolean> =>
     connections
@@ -219,7 +227,7 @@ async function withStaleAdvice(
       .then(Boolean, () => false);
   if (!(await works('stale')) || (await works('linearizable'))) return error;
   return new StatusUnavailable(
-    `${error.message.replace(/; nothing happened: .*/, '')}\nTo save the data that a node still has, add --consistency stale. The newest writes may then be missing.`,
+    `${reason}\nTo save the data that a node still has, add --consistency stale. The newest writes may then be missing.`,
   );
 }
 

@@ -1,5 +1,5 @@
 /** Backups of real clusters, and new clusters from a backup or from the disk of a survivor. */
-import { rmSync } from 'node:fs';
+import { rmSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { ExitCode } from '#services/client/cli/index.js';
@@ -40,6 +40,23 @@ async function restore(
 }
 
 describe('backup and restore', () => {
+  test('without a majority, `backup` with a password advises `recover`, which saves the keys', async () => {
+    const old = await ownCluster({});
+    const client = await old.connect();
+    await client.put('plain', 'kept');
+    await client.auth.enable('secret');
+    const followers = await followersOf(old.cluster);
+    const survivor = old.cluster.nodes.find(({ name }) => !followers.includes(name));
+    for (const name of followers) await old.cluster.kill(name);
+    await until('nobody leads', async () => (await old.cluster.leader()) === null);
+
+    const file = join(old.directory, 'backup.jsonl');
+    const { err } = await old.relevo('backup', file, '--user=root:secret', '--timeout=2s');
+    expect(err).toContain('relevo recover DATA_DIR backup.jsonl');
+    await outputOf(old.relevo('recover', survivor?.dataDirectory ?? '', file));
+    expect(readFileSync(file, 'utf8')).toContain('"key":"plain","value":"kept"');
+  });
+
   test('without a majority, `backup` and `export` advise a stale read, which saves leased keys too', async () => {
     const old = await ownCluster({});
     const client = await old.connect();

@@ -11,7 +11,11 @@ let folder = '';
 async function start(program: 'leader' | 'follower' | 'proxy', awaited = '"listening"') {
   const service = startService(program, folder, null);
   afterTest(service.kill);
-  await until(`${program} prints ${awaited}`, () => service.output().includes(awaited));
+  await until(`${program} prints ${awaited}`, () => service.output().includes(awaited)).catch(
+    (error: unknown) => {
+      throw new Error(`${String(error)}. It printed:\n${service.output()}`, { cause: error });
+    },
+  );
   return { ...service, name: /"node":"([^"]+)"/.exec(service.output())?.[1] };
 }
 

@@ -58,7 +58,6 @@ export function refuseMisplacedData(
   config: Pick<NodeConfig, 'dataDirectory' | 'name' | 'nodeId' | 'clusterName'>,
 ): void {
   const { dataDirectory, name, nodeId, clusterName } = config;
-  if (existsSync(join(dataDirectory, IDENTITY))) return;
   const parents = [
     dataDirectory,
     ...(basename(dataDirectory) === name ? [dirname(dataDirectory)] : []),
@@ -71,7 +70,8 @@ export function refuseMisplacedData(
     if (identity?.nodeId !== nodeId || identity.name !== basename(directory)) return false;
     return clusterNameOf(identity.clusterId) === clusterName;
   });
-  if (found === undefined) return;
+  // Look at the own directory last. Another process may initialise it during the search, which then finds it.
+  if (found === undefined || existsSync(join(dataDirectory, IDENTITY))) return;
   throw new StartRefused(
     `DATA_DIR: ${dataDirectory} has no data of a node, but ${found} has that of node ${nodeId}. ` +
       `Set DATA_DIR=${shellQuote(found)}. To start without that data instead, rename its directory`,

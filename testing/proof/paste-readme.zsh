@@ -33,7 +33,7 @@ paste "$(sed -n '/^```sh/{n;p;q;}' README.md)" 'dashboard: http'
 paste $typed[1] 'OK rev 2'
 paste $typed[2] 'Lima (from '
 paste $typed[3] 'Lima (from '
-paste $typed[4] 'first write acknowledged'
+paste $typed[4] 'that write '
 paste $typed[5] 'Lima (from '
 # A node writes this file a moment after a write, so the key may still be missing.
 paste $typed[6] 'cy/keys.txt:'

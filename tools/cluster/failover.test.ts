@@ -1,12 +1,19 @@
 import { describeEnd, type EndReport } from './failover.js';
 
+const TAKEOVER = {
+  kind: 'takeover',
+  leader: 'bob',
+  term: 2,
+  electedMs: 62,
+  firstWriteMs: 64,
+} as const;
 const REPORT: EndReport = {
   name: 'ada',
   pid: 4_121,
   stopSignal: 'SIGKILL',
   exitedMs: 3,
   wasLeader: true,
-  outcome: { kind: 'takeover', leader: 'bob', term: 2, electedMs: 62, firstWriteMs: 64 },
+  outcome: { ...TAKEOVER, queueWait: null },
 };
 
 describe('the report', () => {
@@ -18,6 +25,16 @@ describe('the report', () => {
     expect(describeEnd({ ...REPORT, stopSignal: 'SIGTERM', exitedMs: 63.4 })).toMatch(
       /^ada stopped .* bob elected 62 ms, term 2 · leader gone 63 ms · first write/,
     );
+  });
+
+  test.each([
+    [{ kind: 'held', waitedMs: 55 }, "waited 55 ms in the proxy's queue, and then went to bob"],
+    [{ kind: 'retried', waitedMs: 55 }, 'waited 55 ms in the proxy, which then retried it at bob'],
+    [{ kind: 'no-wait' }, "did not have to wait in the proxy's queue"],
+    [{ kind: 'sent-again' }, 'waited in the proxy until QUEUE_TIMEOUT, and was sent again'],
+  ] as const)('has a second line for the wait %j', (queueWait, text) => {
+    const outcome = { ...TAKEOVER, queueWait };
+    expect(describeEnd({ ...REPORT, outcome })).toBe(`${describeEnd(REPORT)}\nthat write ${text}`);
   });
 
   test('of a pause shows the paused node', () => {

@@ -12,6 +12,7 @@ import { ClusterError } from './error.js';
 import { LogReader } from './log-reader.js';
 import { describeObstacles, findMajority, namesIn, type Cut } from './majority.js';
 import type { ClusterProcess } from './process.js';
+import { describeQueueWait, findQueueWait, type QueueWait } from './queue-wait.js';
 
 const POLL_MS = 3;
 
@@ -52,6 +53,8 @@ interface Takeover {
    * the user may not write.
    */
   readonly firstWriteMs: number | null;
+  /** How long that write waited in the proxy. It is null without a write, or if the proxy has not logged it. */
+  readonly queueWait: QueueWait | null;
 }
 
 /**
@@ -75,7 +78,10 @@ export async function endNode(
   const wasLeader = oldLeader?.nodeId === node.id;
   const probe = wasLeader ? { oldTerm: oldLeader.term, client: await connect() } : null;
   const logs = new Map(
-    cluster.nodes.map((each) => [each.name, new LogReader(each.process.settings.logFile)]),
+    [...cluster.nodes, ...cluster.proxies].map((each) => [
+      each.name,
+      new LogReader(each.process.settings.logFile),
+    ]),
   );
 
   const sent = { atMs: performance.now(), wallMs: Date.now() };
@@ -127,7 +133,10 @@ function hasMajority(
   return findMajority(namesIn('running', voters), nodes.length, cuts).size > 0;
 }
 
-/** Lists the events in order: `ada killed (SIGKILL, pid 4121) · gone 3 ms · bob elected 62 ms, term 2 · ...` */
+/**
+ * Lists the events in order: `ada killed (SIGKILL, pid 4121) · gone 3 ms · bob elected 62 ms, term 2 · ...`
+ * After a failover, a second line says how long the first write has waited in the proxy.
+ */
 export function describeEnd(report: EndReport): string {
   const { name, pid, stopSignal, exitedMs, outcome, wasLeader } = report;
 
@@ -145,7 +154,9 @@ export function describeEnd(report: EndReport): string {
   const parts = events.sort(([a], [b]) => a - b).map(([, text]) => text);
   if (outcome.kind !== 'takeover') parts.push(explainNoTakeover(outcome));
   const heading = `${name} ${SIGNAL_EFFECTS[stopSignal]} (${stopSignal}, pid ${pid})`;
-  return [heading, ...parts].join(' · ');
+  const line = [heading, ...parts].join(' · ');
+  if (outcome.kind !== 'takeover' || outcome.queueWait === null) return line;
+  return `${line}\n${describeQueueWait(outcome.queueWait, outcome.leader)}`;
 }
 
 function explainNoTakeover(outcome: Exclude<Outcome, Takeover>): string {
@@ -189,7 +200,7 @@ interface Measurement {
   readonly sent: { readonly atMs: number; readonly wallMs: number };
   /** The time limit of the measurement. */
   readonly deadlineMs: number;
-  /** The logs by node name, read from before the signal. */
+  /** The logs by the name of the process, read from before the signal. */
   readonly logs: ReadonlyMap<string, LogReader>;
   readonly client: RelevoClient;
   readonly signal: AbortSignal | undefined;
@@ -207,7 +218,7 @@ async function measureOutcome(measurement: Measurement): Promise<Outcome> {
 
 /** Returns null if `signal` was aborted first. */
 async function measureTakeover(measurement: Measurement): Promise<Takeover | null> {
-  const { sent, logs, signal } = measurement;
+  const { cluster, sent, logs, signal } = measurement;
   const [elected, firstWriteMs] = await Promise.all([
     waitForElection(measurement),
     waitForFirstWrite(measurement).then((atMs) => (atMs === null ? null : atMs - sent.atMs)),
@@ -219,7 +230,9 @@ async function measureTakeover(measurement: Measurement): Promise<Takeover | nul
   const wonMs = wonAtMs === null ? reportedMs : Math.max(0, wonAtMs - sent.wallMs);
   // The proxy is polled, so it may report the election late. The leader was certainly elected before the first write.
   const electedMs = Math.min(wonMs, firstWriteMs ?? Infinity);
-  return { kind: 'takeover', leader, term, electedMs, firstWriteMs };
+  const proxyLines = cluster.proxies.flatMap(({ name }) => logs.get(name)?.lines() ?? []);
+  const queueWait = firstWriteMs === null ? null : findQueueWait(proxyLines, leader);
+  return { kind: 'takeover', leader, term, electedMs, firstWriteMs, queueWait };
 }
 
 interface Election {

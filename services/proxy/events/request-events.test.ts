@@ -106,6 +106,21 @@ test.each([
   }
 });
 
+test('under load, a delete that waited has a line, although puts waited before it', () => {
+  const { bench, takeTexts } = start();
+  const puts = (first: number) => Array.from({ length: 100 }, (_, at) => put(first + at));
+  bench.request(CLIENT, ...puts(1));
+  bench.answerAll(1);
+  bench.handle({ type: 'node-lost', node: 1 });
+  const { number: method, request } = METHODS.DeleteRange;
+  const deletion = write(300, 300, { method, payload: encode(request, { key: 'city' }) });
+  bench.request(CLIENT, ...puts(200), deletion);
+  bench.pass(40);
+  bench.state(2, { role: NodeRole.leader, leader: 2, term: 2 });
+  bench.answerAll(2);
+  expect(takeTexts().at(-1)).toBe('delete city → #2 (leader) · 40 ms · waited 40 ms in the queue');
+});
+
 test('a follower that forwards writes and then wins an election is reported as the leader', () => {
   const { bench, takeTexts } = start();
   bench.passWithHeartbeats(1_000, [1]);

@@ -56,8 +56,8 @@ export class RequestEvents {
     (summary) => this.#summarise(summary),
     (topic) => this.#report(topic, phrase('summaries-begin', { topic })),
   );
-  /** The newest term in which a write that had waited has got a line. */
-  #termOfWaitedWrite = 0;
+  /** The newest term in which a write that had waited has got a line, by its kind and method. */
+  readonly #termOfWaitedWrite = new Map<string, number>();
 
   constructor(health: Health, report: Report) {
     this.#health = health;
@@ -79,11 +79,8 @@ export class RequestEvents {
     const topic = type === 'write' ? type : topicOfRead(request);
     // Under load, many requests are slow at once. A log line for each of them would bury the cause.
     if (isSlow && this.#limiter.isCounting(topic)) this.#limiter.count('slow', now, node);
-    // The first write that has waited for a new leader shows the failover, so it has a line even under load.
-    const term = from?.state?.term ?? 0;
-    if (hasWaited && request.kind === RequestKind.write && term > this.#termOfWaitedWrite)
-      this.#termOfWaitedWrite = term;
-    else if (!this.#limiter.admit(topic, now, node)) return;
+    const showsFailover = hasWaited && type === 'write' && this.#isFirstInTerm(request, from);
+    if (!showsFailover && !this.#limiter.admit(topic, now, node)) return;
     // The log shows keys only while authentication is disabled. A node reports that authentication is enabled before
     // its next reply, so the node's known state is current, unless a follower has forwarded the reply, or the read is
     // stale.
@@ -123,6 +120,18 @@ export class RequestEvents {
 
   flush(now: number): void {
     this.#limiter.flush(now);
+  }
+
+  /**
+   * The first write of each method that has waited for a new leader shows the failover, so it has a line even under
+   * load. `kill leader` thus finds the line of its own write among the puts of other clients.
+   */
+  #isFirstInTerm({ kind, method }: Request, from: RouterNodeView | undefined): boolean {
+    const term = from?.state?.term ?? 0;
+    const key = `${kind} ${method}`;
+    if (term <= (this.#termOfWaitedWrite.get(key) ?? 0)) return false;
+    this.#termOfWaitedWrite.set(key, term);
+    return true;
   }
 
   #roleOf(node: number, topic: Topic): Phrase {

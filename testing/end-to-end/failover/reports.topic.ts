@@ -21,6 +21,7 @@ describe('the report', () => {
         outcome: { kind: 'takeover' },
       });
       expect(describeEnd(report)).toMatch(/ elected .* first write acknowledged/);
+      expect(describeEnd(report)).toMatch(/\nthat write .*in the proxy/);
       const takeover = report.outcome.kind === 'takeover' ? report.outcome : null;
       expect(takeover?.leader).not.toBe(leader);
       expect(takeover?.electedMs).toBeLessThanOrEqual(takeover?.firstWriteMs ?? 0);

@@ -88,7 +88,7 @@ async function killAndRestartLeader(
       `there is no leader; the logs are in ${cluster.logDirectory}`,
     );
   const end = await endNode(cluster, leader, 'SIGKILL', () => Promise.resolve(client));
-  log(describeEnd(end));
+  for (const line of describeEnd(end).split('\n')) log(line);
   const majorityLeft = end.outcome.kind !== 'no-majority';
   // Without a majority, the writes continue only when the killed node is back.
   if (majorityLeft) await waitForWrites(cluster, client);

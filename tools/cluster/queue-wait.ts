@@ -1,0 +1,50 @@
+/**
+ * Finds out how long the first write after a failover has waited in the proxy. The figure comes from the proxy's log,
+ * so the prompt and the command `logs` agree, and the measurement needs no request.
+ */
+import { FAILOVER_PROBE_KEY } from '#core/api/reserved.js';
+import { formatKey } from '#core/events/key-text.js';
+import type { LogLine } from './log-reader.js';
+
+export type QueueWait =
+  /** `waitedMs` is the time from the arrival at the proxy until the proxy sent the write to the new leader. */
+  | { readonly kind: 'held' | 'retried'; readonly waitedMs: number }
+  | { readonly kind: 'no-wait' }
+  /** The proxy gave up, so no single line has the whole wait. */
+  | { readonly kind: 'sent-again' };
+
+const ANSWERED = ['request-served', 'request-slow', 'request-held', 'request-retried'];
+const FAILED = ['request-not-done', 'request-unknown'];
+const LOGGED_KEY = formatKey(FAILOVER_PROBE_KEY);
+
+/** Returns null if the log does not tell, as with LOG_LEVEL=warn. `lines` begin before the write was sent. */
+export function findQueueWait(lines: readonly LogLine[], leader: string): QueueWait | null {
+  const own = lines.filter(isPartOfWrite);
+  if (own.some(({ event }) => FAILED.includes(event))) return { kind: 'sent-again' };
+
+  const answers = own.filter(
+    ({ event, fields }) => ANSWERED.includes(event) && fields['peer'] === leader,
+  );
+  const waited = answers.findLast(({ fields }) => Number(fields['waitedMs']) > 0);
+  if (waited === undefined) return answers.length > 0 ? { kind: 'no-wait' } : null;
+  const kind = waited.event === 'request-retried' ? 'retried' : 'held';
+  return { kind, waitedMs: Number(waited.fields['waitedMs']) };
+}
+
+/** A client's first write must open a session, and then that request waits. With logins, no key is logged. */
+function isPartOfWrite({ fields: { operation, key = LOGGED_KEY } }: LogLine): boolean {
+  return operation === 'open-session' || (operation === 'delete' && key === LOGGED_KEY);
+}
+
+export function describeQueueWait(wait: QueueWait, leader: string): string {
+  switch (wait.kind) {
+    case 'held':
+      return `that write waited ${wait.waitedMs} ms in the proxy's queue, and then went to ${leader}`;
+    case 'retried':
+      return `that write waited ${wait.waitedMs} ms in the proxy, which then retried it at ${leader}`;
+    case 'no-wait':
+      return "that write did not have to wait in the proxy's queue";
+    case 'sent-again':
+      return 'that write waited in the proxy until QUEUE_TIMEOUT, and was sent again';
+  }
+}

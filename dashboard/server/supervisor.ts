@@ -8,10 +8,13 @@ import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 
 const POLL_INTERVAL_MS = 250;
 const PROXY_ID = 0;
-const TIMEOUT_MS = 15_000;
+/** An action may wait for a process to end. */
+const ACTION_TIMEOUT_MS = 15_000;
+const READ_TIMEOUT_MS = 5_000;
 /** The limit of an answer, in characters. The longest answer is the beginning of a file, encoded as JSON. */
 const ANSWER_LENGTH_MAX = 4 * 1024 * 1024;
 const UNREACHABLE = `cannot reach the program that started the processes (${COMMAND_NAMES.start})`;
+const SUSPENDED = 'If you have suspended it with Ctrl+Z, type fg in its terminal';
 
 /** `GET /processes` returns an array of these. */
 export interface SupervisedProcess {
@@ -59,6 +62,8 @@ export class Supervisor {
 
   /** Resolves with the reason for a refusal, or null if the action is done or has begun. `add-node` takes node 0. */
   async applyAction(type: ProcessAction, node: number): Promise<string | null> {
+    // A suspended supervisor would find the action when it continues, and kill a node long after the click.
+    await this.#request('GET', '/processes');
     const { status, text } = await this.#request('POST', '/act', JSON.stringify({ type, node }));
     this.#poll();
     return status === 200 ? null : text;
@@ -93,8 +98,9 @@ export class Supervisor {
   }
 
   async #request(method: string, path: string, body?: string) {
-    const outgoing = request({ socketPath: this.#socketPath, method, path, timeout: TIMEOUT_MS });
-    outgoing.on('timeout', () => outgoing.destroy(new Error(`no answer within ${TIMEOUT_MS} ms`)));
+    const timeout = method === 'GET' ? READ_TIMEOUT_MS : ACTION_TIMEOUT_MS;
+    const outgoing = request({ socketPath: this.#socketPath, method, path, timeout });
+    outgoing.on('timeout', () => outgoing.destroy(new Error(`no answer within ${timeout} ms`)));
     return new Promise<{ status: number; text: string }>((resolve, reject) => {
       outgoing.on('response', (response) => {
         let text = '';
@@ -106,7 +112,9 @@ export class Supervisor {
         response.on('end', () => resolve({ status: response.statusCode ?? 0, text: text.trim() }));
         response.on('error', reject);
       });
-      outgoing.on('error', ({ message }) => reject(new Error(`${UNREACHABLE}: ${message}`)));
+      outgoing.on('error', ({ message }) =>
+        reject(new Error(`${UNREACHABLE}: ${message}. ${SUSPENDED}`)),
+      );
       outgoing.end(body);
     });
   }

@@ -9,7 +9,7 @@ import { unknownNodeState } from '#runtime/rpc/admin/admin.js';
 import { StorageHarness } from '#simulator/cluster/index.js';
 import { StatusUnavailable } from './cluster/status-client.js';
 import { COMMANDS } from './commands/index.js';
-import { formatPromptOverview } from './overview.js';
+import { formatFirstSteps, formatPromptOverview } from './overview.js';
 import { TestWorld } from './testing/test-world.js';
 
 let world: TestWorld;
@@ -77,6 +77,14 @@ function writeNode(): string {
   writeFileSync(join(directory, 'keys.txt'), 'a = 1\n');
   return readIdentity(Buffer.from(node.text('identity.json')))?.name ?? '';
 }
+
+test('the first help of the prompt fits 24 lines with two prompts, and says how to see the rest', () => {
+  const lines = formatFirstSteps().trimEnd().split('\n');
+  expect(lines.length).toBeLessThanOrEqual(22);
+  expect(lines.filter((line) => line.length >= 80)).toEqual([]);
+  for (const start of ['  set ', '  kill leader ', '  start ', 'help more '])
+    expect(lines.filter((line) => line.startsWith(start))).toHaveLength(1);
+});
 
 test('the help of the prompt has a line for each command, --help names each, and both fit 80 columns', async () => {
   const [prompt, { out: shell }] = [formatPromptOverview(), await run('--help')];

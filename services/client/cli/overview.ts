@@ -5,6 +5,8 @@ import { GROUPS, type CommandGroup } from './commands/index.js';
 const COLUMNS = 80;
 const EXAMPLE_COLUMNS = 30;
 const MORE_HELP = 'help COMMAND explains one command. help all lists all options and exit codes.';
+const FIRST_STEPS =
+  'set get del ls watch undo cluster inspect cat probe kill start isolate heal logs'.split(' ');
 
 /** Returns the text of `--help`. `program` is the command as the user types it. */
 export function formatShellOverview(program: string): string {
@@ -18,14 +20,23 @@ export function formatShellOverview(program: string): string {
   ].join('\n');
 }
 
-/** The first steps come last, because a small terminal shows only the end. */
-export function formatPromptOverview(): string {
+/** Returns the prompt's `help`: the commands of a first visit. It fits a terminal of 24 lines, with two prompts. */
+export function formatFirstSteps(): string {
+  const groups = GROUPS.map((group) => ({
+    ...group,
+    rows: group.rows.filter(([{ name }]) => FIRST_STEPS.includes(name)),
+  }));
   return [
-    ...GROUPS.map((group) => `${formatGroup(group)}\n`),
-    'Begin with: set city Rome | get city | cluster | inspect leader',
-    MORE_HELP,
+    ...groups.filter(({ rows }) => rows.length > 0).map(formatGroup),
+    '',
+    'help more lists all commands, and help COMMAND explains one.',
     'To leave, type exit.\n',
   ].join('\n');
+}
+
+/** Returns the prompt's `help more`: a line for each command. */
+export function formatPromptOverview(): string {
+  return [...GROUPS.map((group) => `${formatGroup(group)}\n`), `${MORE_HELP}\n`].join('\n');
 }
 
 function formatGroup({ title, rows }: CommandGroup): string {

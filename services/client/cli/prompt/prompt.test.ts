@@ -175,6 +175,7 @@ describe('the prompt', () => {
 
     await desk.type(`break ada${ENTER}`, 'a mistake of ours');
     expect(await desk.type(`help${ENTER}`, 'type exit')).toContain('  set city Rome ');
+    expect(await desk.type(`help more${ENTER}`, 'exit codes')).toContain('  certs DIRECTORY ');
     expect(await desk.type(`help all${ENTER}`, 'Exit codes')).toContain('break <node>');
     await desk.type(`exit${ENTER}`, '');
 

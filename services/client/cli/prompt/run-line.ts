@@ -10,7 +10,7 @@ import { runCommand, type CommandContext } from '../run-command.js';
 import type { Settings } from '../settings.js';
 import { splitWords } from './shell-words.js';
 import { findCommand } from '../command.js';
-import { formatPromptOverview } from '../overview.js';
+import { formatFirstSteps, formatPromptOverview } from '../overview.js';
 import type { CliEnvironment } from '../environment.js';
 
 export interface LineContext extends Omit<CommandContext, 'summary' | 'format'> {
@@ -41,8 +41,10 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
     // Users of Redis and SQL type SET.
     const name = args[0]?.toLowerCase() ?? '';
     if (findCommand(commands, name) !== undefined) args[0] = name;
-    if (args.length === 1 && ['help', 'h', '?', '--help', '-h'].includes(name)) {
-      cli.stdout.write(formatPromptOverview());
+    const isHelp = ['help', 'h', '?', '--help', '-h'].includes(name);
+    const topic = args.slice(1).join(' ');
+    if (isHelp && (topic === '' || topic === 'more')) {
+      cli.stdout.write(topic === '' ? formatFirstSteps() : formatPromptOverview());
       return ExitCode.ok;
     }
     return await runCommand(args, { ...context, cli, summary: SUMMARY, format: settings.format });

@@ -27,7 +27,14 @@ import { chooseNodePorts, isPortFree, type NodePorts } from './ports.js';
 import { ClusterProcess, type ProcessSettings } from './process.js';
 import { nodeSettings, proxySettings, slowestElectionMs } from './process-settings.js';
 import { findReadinessProblem, findReadinessProblemOverHttp } from './readiness.js';
-import { LOG_DIRECTORY, readRecord, wipe, writeRecord, type NodeRecord } from './record.js';
+import {
+  LOG_DIRECTORY,
+  readRecord,
+  refuseRunningCluster,
+  wipe,
+  writeRecord,
+  type NodeRecord,
+} from './record.js';
 import { refuseWrongAuditLog, refuseWrongSettings } from './settings-check.js';
 import { explainExit } from './log-reader.js';
 
@@ -87,6 +94,7 @@ export class Cluster {
   /** Chooses ports and directories, or reads them from an earlier run. Starts no process. */
   static async create(options: ClusterOptions): Promise<Cluster> {
     const isFresh = options.fresh === true;
+    await refuseRunningCluster(options.dataDirectory, isFresh);
     refuseWrongSettings(draftLayout(options, isFresh));
     if (!isFresh || readRecord(options.dataDirectory) === null)
       return new Cluster(await planLayout(options), /* wiped */ false);

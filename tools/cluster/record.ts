@@ -21,6 +21,8 @@ import { IDENTITY, readIdentity } from '#core/storage/index.js';
 import { DATA_ROOT, DIRECTORY_MODE, describePortHolder } from '#runtime/config/index.js';
 import { FIRST_NODE_PORT, isPortFree, portsFrom, type NodePorts } from './ports.js';
 import { writeAtomically } from '#runtime/lifecycle/atomic-file.js';
+import { isAlive } from '#runtime/config/host/machine.js';
+import { readLock } from '#runtime/lifecycle/lock/record.js';
 import { ClusterError } from './error.js';
 import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 
@@ -100,6 +102,30 @@ export function newRecord(
   nodes: readonly NodeRecord[],
 ): ClusterRecord {
   return { format: FORMAT, clusterName, host, nodes };
+}
+
+/**
+ * Throws a ClusterError that says how to reach the cluster in this directory, if one of its nodes runs.
+ * The lock of a killed node stays, and another process may have got its id, so the port must be in use too.
+ */
+export async function refuseRunningCluster(dataDirectory: string, isFresh: boolean): Promise<void> {
+  const record = readRecord(dataDirectory);
+  for (const { name, port } of record?.nodes ?? []) {
+    const lock = (await readLock(join(dataDirectory, name))).record;
+    if (lock?.state !== 'held' || !isAlive(lock.processId)) continue;
+    if (await isPortFree(port, record?.host)) continue;
+    const { client, startWithFlags } = COMMAND_NAMES;
+    throw new ClusterError(
+      'port-busy',
+      [
+        `${isFresh ? 'nothing was deleted, because ' : ''}the cluster in ${dataDirectory} is running already.`,
+        `  To open another prompt for it: ${client.replace(/ --$/, '')}`,
+        '  To return to a prompt that you have left with Ctrl+Z: fg',
+        '  To stop it, press Ctrl+C in each terminal that has started a part of it.',
+        `  For a second, empty cluster: ${startWithFlags} --data DIR`,
+      ].join('\n'),
+    );
+  }
 }
 
 /**

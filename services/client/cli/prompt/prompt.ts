@@ -8,6 +8,7 @@ import { ExitCode } from '../exit-code.js';
 import { readHistory, saveHistory } from './history.js';
 import { CLEAR_LINE, Printer, render } from '../output/printer.js';
 import { runLine } from './run-line.js';
+import { suspendJob } from './suspend.js';
 import type { Launcher } from '../invocation.js';
 import type { Settings } from '../settings.js';
 import type { Command } from '../command.js';
@@ -107,6 +108,7 @@ export class Prompt {
       if (problem !== null) this.#print.note(`cannot save the history: ${problem}`);
     });
     readline.on('SIGINT', () => this.#onInterrupt(readline));
+    readline.on('SIGTSTP', () => void this.#suspend(readline));
     readline.on('close', () => this.close());
     // A terminal that has ended gives EIO, also after readline has stopped listening.
     for (const source of [readline, input]) source.on('error', () => this.close());
@@ -129,6 +131,16 @@ export class Prompt {
       this.#options.output.write('\n');
       this.close();
     }
+  }
+
+  /** Ctrl+Z gives the shell back. The services of a launcher are in sessions of their own, so they do not stop. */
+  async #suspend(readline: Interface): Promise<void> {
+    const { input, output, launcher } = this.#options;
+    const services = launcher === undefined ? '' : ' The nodes and the proxy keep serving.';
+    const announce = () => output.write(`^Z\nSuspended; fg returns here.${services}\n`);
+    await suspendJob(input, announce, () => !this.#isClosed);
+    if (!this.#isClosed && (this.#commandAbort === null || this.#isAsking))
+      readline.prompt(/* preserveCursor */ true);
   }
 
   async #showPrompt(readline: Interface): Promise<void> {

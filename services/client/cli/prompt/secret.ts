@@ -1,6 +1,7 @@
 /** Reads a password from a terminal. It is not shown, and no history gets it. */
 import { createInterface } from 'node:readline';
 import type { Output } from '../environment.js';
+import { suspendJob } from './suspend.js';
 
 type Keyboard = NodeJS.ReadableStream & { isRaw: boolean; setRawMode(isRaw: boolean): unknown };
 
@@ -18,8 +19,12 @@ export async function readSecret(
   input.removeAllListeners('keypress');
   // Without an output, readline edits the line and shows nothing. It turns the terminal's own echo off.
   const lines = createInterface({ input, terminal: true, signal });
-  // After Ctrl+Z and `fg`, readline would stay paused.
-  lines.on('SIGCONT', () => lines.resume());
+  lines.on('SIGTSTP', () => {
+    const isOpen = (): boolean => !signal.aborted;
+    void suspendJob(input, () => output.write('\n'), isOpen).then(() => {
+      if (isOpen()) output.write(question);
+    });
+  });
   output.write(question);
   const secret = await new Promise<string | null>((resolve) => {
     lines.once('line', resolve).once('close', () => resolve(null));

@@ -1,5 +1,6 @@
 // `npm run docs`: builds the manual with TypeDoc, from the Markdown pages, the library's docstrings and the course.
-// It fails if a link is dead, or if a public name has no docstring. The options are in typedoc.jsonc.
+// It fails if a link is dead, if a public name has no docstring, or if the search misses a basic answer.
+// The options are in typedoc.jsonc.
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -7,6 +8,7 @@ import process from 'node:process';
 import { build } from 'esbuild';
 import { Application, JSX, MarkdownEvent, PageEvent, ReflectionGroup } from 'typedoc';
 import { findDeadLinks, finishLinks, linkToSources } from './links.js';
+import { findLostTopics, findUnanswered } from './questions.js';
 import { hideInternals } from './reference.js';
 import { sectionsOf } from './sections.js';
 
@@ -51,10 +53,16 @@ app.renderer.hooks.on('head.begin', ({ page }) =>
     : null,
 );
 await app.generateDocs(project, out);
+const sections = pages.flatMap(sectionsOf);
 await replaceSearch();
 execFileSync(process.execPath, ['dashboard/standalone.js', '--out', join(out, 'course')]);
 
-for (const problem of findDeadLinks(pages)) app.logger.error(problem);
+const problems = [
+  ...findDeadLinks(pages),
+  ...findLostTopics(sections),
+  ...findUnanswered(sections),
+];
+for (const problem of problems) app.logger.error(problem);
 console.log(join(out, 'index.html'));
 if (app.logger.hasErrors() || app.logger.hasWarnings()) process.exitCode = 1;
 
@@ -92,10 +100,9 @@ function groupPages() {
 
 /** Overwrites TypeDoc's index. The text is inside the script, because a page in a folder cannot fetch a file. */
 async function replaceSearch() {
-  const sections = JSON.stringify(pages.flatMap(sectionsOf));
   await build({
     stdin: {
-      contents: `import { startSearch } from './search-dialog.js'; startSearch(${sections});`,
+      contents: `import { startSearch } from './search-dialog.js'; startSearch(${JSON.stringify(sections)});`,
       resolveDir: 'tools/manual',
     },
     bundle: true,

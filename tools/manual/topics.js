@@ -37,7 +37,8 @@ export const TOPICS = {
     'Other languages': 'Java, Rust, Ruby, PHP, dotnet, programming language',
   },
   'Data files': {
-    'Data files': 'where data is stored or saved, location, path, format, persistent',
+    'Data files':
+      'where data is stored or saved, location, path, format, persistent, edit the files by hand',
   },
   Limits: {
     'Not tested': 'production ready, stable, mature, reliable',
@@ -49,7 +50,10 @@ export const TOPICS = {
     Failover: 'how long an election takes, time, downtime',
     'How to size a host': 'hardware requirements, memory, disk space, instance size',
   },
-  'Clients of etcd': { 'Clients of etcd': 'etcdctl, compatible, drop-in replacement' },
+  'Clients of etcd': {
+    'Clients of etcd': 'etcdctl, compatible, drop-in replacement',
+    'What differs from etcd': 'features that are not supported, missing',
+  },
   'Operate a cluster': {
     'How many nodes to run': 'cluster size, single node, two, three, five, seven, fault tolerance',
     'What happens when a node fails':

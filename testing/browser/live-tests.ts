@@ -140,6 +140,10 @@ export function testLostProxy(): void {
     await isLost();
     await watched.press('set');
     await page.getByText('not done, because the proxy does not answer').first().waitFor();
+    await watched.press('Metrics');
+    await page.locator('.metrics').waitFor();
+    expect(new Set(await page.locator('.figure').allInnerTexts())).toEqual(new Set(['–']));
+    await watched.press('Cluster');
     await site.cluster.start('proxy');
     await watched.leader();
     await page.getByText('no violation seen').waitFor();

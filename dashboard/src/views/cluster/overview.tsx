@@ -3,7 +3,7 @@
  * the next one takes.
  */
 import type { ComponentChildren } from 'preact';
-import type { ClusterStatus, Failover, MemberStatus } from '#proto/generated/relevo/v1/status.js';
+import type { ClusterStatus, Failover } from '#proto/generated/relevo/v1/status.js';
 import { findLeader } from '../../state/consistent-view.js';
 import { nodeName } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
@@ -21,7 +21,7 @@ export function Overview({ status }: { status: ClusterStatus }) {
     <dl class="overview">
       <SizeTile status={status} />
       {failover && <LastFailover failover={failover} atMs={status.atMs} />}
-      <TimeoutTile members={status.members} />
+      <TimeoutTile status={status} />
     </dl>
   );
 }
@@ -90,8 +90,8 @@ function LastFailover({ failover, atMs }: { failover: Failover; atMs: number }) 
 }
 
 /** Shows the longest election timeout among the followers, because it can delay the next election. */
-function TimeoutTile({ members }: { members: readonly MemberStatus[] }) {
-  const timeouts = members.flatMap(({ name, state, status }) =>
+function TimeoutTile({ status: cluster }: { status: ClusterStatus }) {
+  const timeouts = cluster.members.flatMap(({ name, state, status }) =>
     state === 'up' && status?.timeout
       ? [{ ...status.timeout, name, isLeader: status.role === 'leader' }]
       : [],
@@ -114,6 +114,8 @@ function TimeoutTile({ members }: { members: readonly MemberStatus[] }) {
   }
   // A wrong suspicion is a timeout while the leader was alive. All followers count it, so take the maximum.
   const wrong = Math.max(...timeouts.map(({ wrongSuspicions }) => wrongSuspicions));
+  // The measurements come from heartbeats, so there are none without a leader, or without a follower.
+  const isMeasured = findLeader(cluster) !== undefined && !slowest.isLeader && roundTripUs > 0;
   const measurements = {
     heartbeat: formatMs(heartbeatMs),
     trip: `${(roundTripUs / 1_000).toFixed(1)} ms`,
@@ -123,7 +125,8 @@ function TimeoutTile({ members }: { members: readonly MemberStatus[] }) {
     <Tile title={t('Timeout')} value={formatMs(ms)}>
       {t('at {name}, adapts to the network; wrong suspicions: {wrong}', { name, wrong })}
       <br />
-      {t('heartbeat {heartbeat}, round trip {trip}, longest delay {delay}', measurements)}
+      {isMeasured &&
+        t('heartbeat {heartbeat}, round trip {trip}, longest delay {delay}', measurements)}
     </Tile>
   );
 }

@@ -17,7 +17,8 @@ const INTEGER_STEPS = Array.from({ length: 10 }, (_, power) =>
 interface Props {
   /** The time of each value in ascending order, in ms on the source's clock. */
   readonly times: readonly number[];
-  readonly values: readonly number[];
+  /** Null leaves a gap in the line. */
+  readonly values: readonly (number | null)[];
   readonly unit: string;
   readonly label: string;
   /** Is called with the index of the value under the pointer, or with null when the pointer leaves. */

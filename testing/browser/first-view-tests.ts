@@ -19,6 +19,7 @@ export function testFirstView(): void {
     await page.getByText('3 of 3 healthy').waitFor();
     const leader = await page.locator('.headline h2 b').innerText();
     for (const part of [
+      page.locator('.headline'),
       page.locator('.ring'),
       page.getByRole('button', { name: 'Kill the leader' }),
     ]) {
@@ -47,6 +48,26 @@ export function testFirstView(): void {
       .locator('.logs .committed', { hasText: `x=${width}` })
       .nth(2)
       .waitFor();
+    await watched.end();
+  });
+
+  test('on a phone, an outage is the first thing to see, and no old round trip is shown', async () => {
+    const site = await ownSite({ timers: 'shipped' });
+    const watched = await live(site, { viewport: { width: 390, height: 664 } });
+    const { page } = watched;
+    await watched.showDetails();
+    await page.getByText('round trip').waitFor();
+    await site.cluster.kill('ada');
+    await site.cluster.kill('bob');
+    const headline = page.getByRole('heading', { name: 'There is no leader' });
+    await headline.waitFor();
+    expect(await page.getByText('round trip').count()).toBe(0);
+    await watched.press('Details');
+    const [state, picture] = [
+      await headline.boundingBox(),
+      await page.locator('.ring').boundingBox(),
+    ];
+    expect(state?.y).toBeLessThan(picture?.y ?? 0);
     await watched.end();
   });
 

@@ -1,15 +1,19 @@
-/** The course for beginners, in the single file that needs no server. */
+/** The course for beginners: in the single file that needs no server, and in the dashboard of a real cluster. */
 import { execFileSync } from 'node:child_process';
+import type { Route } from 'playwright-core';
 import { COURSE, LANGUAGES, listRuns } from '#simulator/scenarios/index.js';
 import { parseLesson, readScenario } from '#tools/scenarios/files.js';
-import { temporaryDirectory } from '../end-to-end/fixture.js';
+import { temporaryDirectory, until } from '../end-to-end/fixture.js';
 import { ROOT } from '../repository/tree.js';
 import { IS_FULL_SIZE } from '../jest/size.js';
 import { OFF_SCREEN, SCREENS } from './lesson-tests.js';
-import { open } from './site.js';
+import { live, open, sharedSite } from './site.js';
 import type { WatchedPage } from './watched-page.js';
 
 const WALK_TIMEOUT_MS = 600_000;
+const LOG_ENTRIES = '.log-entry, .logs .entry';
+const REAL_KEY = 'not-simulated';
+const NOTICE = 'Simulated nodes and data';
 
 /** Runs in the browser. Lists the texts of the diagram that cover another text, or are wider than their box. */
 const UNREADABLE = `[...document.querySelectorAll('.diagram text')].filter((text, _, all) => {
@@ -67,6 +71,103 @@ function openFile(address: string): Promise<WatchedPage> {
   return open(`file://${folder}/index.html${address}`);
 }
 
+/** Opens an address in the dashboard of a real cluster that has `REAL_KEY`. */
+async function openBesideCluster(address: string): Promise<WatchedPage> {
+  const site = await sharedSite();
+  await (await site.connect()).put(REAL_KEY, '1');
+  const watched = await live(site);
+  await watched.page.getByRole('heading', { name: 'Relevo live' }).waitFor();
+  await watched.page.goto(`${site.origin}/${address}`);
+  return watched;
+}
+
+async function expectOwnCluster(watched: WatchedPage): Promise<void> {
+  const { page } = watched;
+  await page.getByRole('heading', { name: 'Relevo live' }).waitFor();
+  await watched.press('Data');
+  await page.getByRole('button', { name: REAL_KEY }).waitFor();
+  await watched.press('Cluster');
+  await page.locator('.headline').waitFor();
+  expect(await page.getByText(NOTICE).count()).toBe(0);
+  expect(new URL(page.url()).hash).toBe('');
+}
+
+export function testCourseBesideCluster(): void {
+  test('it ends at that cluster, also after a reload, and does not advise npm start', async () => {
+    const watched = await openBesideCluster('#lesson=dashboard&step=5');
+    const { page } = watched;
+    await page.locator('.caption').waitFor();
+    await page.reload();
+    await page.locator('.stage').getByText('simulated').waitFor();
+    await watched.press('Next');
+    await page.locator('.course-summary').waitFor();
+    expect(await page.getByText('npm start').count()).toBe(0);
+    for (const screen of SCREENS) {
+      await watched.resize(screen);
+      expect(await page.evaluate(OFF_SCREEN)).toEqual([]);
+    }
+    await watched.press('Open your cluster');
+    await expectOwnCluster(watched);
+    await page.reload();
+    await expectOwnCluster(watched);
+    await watched.end();
+  });
+
+  test('each way out of its middle leads to that cluster', async () => {
+    const watched = await openBesideCluster('#lessons');
+    for (const leave of [
+      () => watched.press('leave the lesson'),
+      () => watched.press('Lessons'),
+      () => watched.press('previous'),
+      () => watched.page.goBack(),
+    ]) {
+      await watched.press('Lessons');
+      await watched.press('Start');
+      await watched.page.locator('.caption').waitFor();
+      await leave();
+      await expectOwnCluster(watched);
+    }
+    await watched.end();
+  });
+
+  test('a late answer of the proxy does not end the next lesson', async () => {
+    const watched = await openBesideCluster('#lesson=one-node');
+    const { page } = watched;
+    await page.locator('.caption').waitFor();
+    const held: Route[] = [];
+    await page.route('**/api/about', (route) => held.push(route));
+    await watched.press('Lessons');
+    await watched.press('The leader crashes');
+    const answered = page.waitForEvent('requestfinished', (each) => each.url().endsWith('/about'));
+    await until('the page asks for its cluster', () => held.length > 0);
+    await held[0]?.continue();
+    await answered;
+    await page.locator('.caption').waitFor();
+    await watched.press('Next');
+    await page.getByText('No more heartbeats arrive').waitFor();
+    expect(new URL(page.url()).hash).toContain('new-leader&step=2');
+    await watched.end();
+  });
+
+  test('each view marks a simulated cluster that stays, also after a reload of its link', async () => {
+    const watched = await openBesideCluster('#lesson=figure-8');
+    const { page } = watched;
+    await page.locator('.caption').waitFor();
+    await watched.press('leave the lesson');
+    for (const view of ['Data', 'Metrics', 'Cluster']) {
+      await watched.press(view);
+      await page.getByText(NOTICE).waitFor();
+    }
+    await watched.press('link');
+    await page.getByText(/link copied/).waitFor();
+    await page.reload();
+    await page.getByText(NOTICE).waitFor();
+    await watched.press('Open your cluster');
+    await expectOwnCluster(watched);
+    await watched.end();
+  });
+}
+
 export function testCourse(): void {
   test.each(IS_FULL_SIZE ? LANGUAGES : (['en'] as const))(
     'Next alone leads to its end, and each step fits a laptop and a phone: %s',
@@ -90,6 +191,8 @@ export function testCourse(): void {
         }
         if ((await page.locator('.marked').count()) !== picture.marks.length)
           found.push('a mark is missing');
+        if (picture.parts.includes('logs') && (await page.locator(LOG_ENTRIES).count()) === 0)
+          found.push('no log');
         if (picture.arrows.length > 0 && (await page.locator('.arrow').count()) === 0)
           found.push('no arrow');
         for (const [role, look] of await page.evaluate<[string, string][]>(LOOKS)) {
@@ -105,6 +208,10 @@ export function testCourse(): void {
       expect(problems).toEqual([]);
       expect(looks.get('candidate term-1')).toMatch(/^\?/);
       await page.locator('.lesson-list').first().waitFor();
+      // The first tab is Cluster. It shows a playground, and not the last step again.
+      await page.locator('header .tabs button').first().click();
+      await page.locator('.headline').waitFor();
+      expect(await page.locator('.source-notice').count()).toBe(0);
       await watched.end();
     },
     WALK_TIMEOUT_MS,

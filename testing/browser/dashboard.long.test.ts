@@ -2,7 +2,7 @@
 import { needs } from '../jest/needs.js';
 import { CHROMIUM } from './browser.js';
 import { testConsistency } from './consistency-tests.js';
-import { testCourse } from './course-tests.js';
+import { testCourse, testCourseBesideCluster } from './course-tests.js';
 import { testDataBrowser } from './data-tests.js';
 import { testEtcd } from './etcd-tests.js';
 import { testFirstView } from './first-view-tests.js';
@@ -27,6 +27,7 @@ needs('chromium-headless-shell, or CHROMIUM_PATH', CHROMIUM !== undefined)('the 
   describe('consistency', testConsistency);
   describe('playground', testPlayground);
   describe('the course', testCourse);
+  describe('the course beside a real cluster', testCourseBesideCluster);
   describe('lessons', testLessons);
   describe('own lessons', testOwnLessons);
   describe('data', testDataBrowser);

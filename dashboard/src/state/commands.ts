@@ -21,7 +21,6 @@ import {
   calls,
   cursor,
   frame,
-  hasLive,
   isDisconnected,
   isOverEtcd,
   isTrafficOn,
@@ -140,15 +139,6 @@ function switchSource(next: Source): void {
   });
 }
 
-/** Sets `hasLive` if a proxy answers, so that the header can offer its cluster. */
-export function detectLiveCluster(): void {
-  if (isStandalone) return;
-  void fetch('api/about').then(
-    ({ ok }) => (hasLive.value = ok),
-    () => undefined,
-  );
-}
-
 let api: ProxyApi | undefined;
 
 /** Keeps the dashboard's token for this tab. The next `openLive` uses it. */
@@ -157,17 +147,38 @@ export function saveToken(token: string): void {
   api = undefined;
 }
 
-/** Returns false if there is no running cluster, or it does not answer. */
+/** Returns false if the proxy does not answer. */
 export async function openLive(): Promise<boolean> {
   api ??= new ProxyApi(sessionStorage.getItem(TOKEN_KEY));
+  const before = source.value;
   const live = await LiveSource.open(api).catch(() => null);
+  // A late answer must not end a lesson or a playground that the user has opened meanwhile.
+  if (source.value !== before && sourceKind.value !== 'live') return true;
   if (live === null) return false;
   source.value?.close();
   events.restarted();
-  hasLive.value = true;
   switchSource(live);
   live.subscribe(events);
   return true;
+}
+
+/** Opens the cluster whose proxy serves this page. The standalone page has none, and gets a new playground. */
+export async function openDefaultSource(): Promise<void> {
+  if (!isStandalone) {
+    if (await openLive()) return;
+    showToast(t('the live cluster is not available'));
+  }
+  openPlayground({ start: STANDARD_START });
+}
+
+/** Shows the list of lessons. An open lesson ends with its simulated cluster, so that no other view shows its data. */
+export function showLessons(): void {
+  batch(() => {
+    view.value = 'lessons';
+    if (lesson.value === null) return;
+    leaveLesson();
+    void openDefaultSource();
+  });
 }
 
 export function openPlayground(from: PlaygroundOrigin): void {

@@ -1,18 +1,30 @@
-/** Next and Previous. They lead through the steps, from "rule off" to "rule on", and from lesson to lesson. */
+/** Next, Previous and ✕. They lead through the steps, from "rule off" to "rule on", and from lesson to lesson. */
 import { COURSE, LESSON_ORDER } from '#simulator/scenarios/index.js';
-import { playStep, startLesson } from './commands.js';
+import { isStandalone } from './assets.js';
+import { leaveLesson, openDefaultSource, playStep, showLessons, startLesson } from './commands.js';
 import { findBuiltIn, lastStepIndex, type LessonSource } from './lessons.js';
-import { view, type OpenLesson } from './store.js';
+import type { OpenLesson } from './store.js';
 
-/** The course ends at the list of lessons, where the learner chooses how to go on. So does the last lesson. */
+/** Whether this lesson belongs to the course, and the page has a real cluster at which the course can end. */
+export const leadsToOwnCluster = ({ name, link }: LessonSource): boolean =>
+  !isStandalone && link === undefined && COURSE.includes(name);
+
+/** After other lessons the simulated cluster stays, so that the user can read its events, or try something else. */
+export function closeLesson({ definition }: OpenLesson): void {
+  if (leadsToOwnCluster(definition)) void openDefaultSource();
+  else leaveLesson();
+}
+
+/** Without a real cluster, the course ends at the list of lessons. So does the last lesson. */
 export function goForward({ definition, ruleOff, steps, stepIndex }: OpenLesson): void {
   // While the lesson loads, an impatient click would skip a step that nobody has seen.
   if (steps.length === 0) return;
   const next = findNeighbour(definition, 1);
   if (stepIndex < lastStepIndex(definition)) playStep(stepIndex + 1);
   else if (ruleOff && playsTwice(definition)) startLesson(definition, false);
-  else if (next === undefined || definition.name === COURSE.at(-1)) view.value = 'lessons';
-  else startLesson(next);
+  else if (next !== undefined && definition.name !== COURSE.at(-1)) startLesson(next);
+  else if (leadsToOwnCluster(definition)) void openDefaultSource();
+  else showLessons();
 }
 
 export function goBackward({ definition, ruleOff, stepIndex }: OpenLesson): void {
@@ -21,7 +33,7 @@ export function goBackward({ definition, ruleOff, stepIndex }: OpenLesson): void
   else if (!ruleOff && playsTwice(definition))
     startLesson(definition, true, lastStepIndex(definition));
   else if (previous !== undefined) startLesson(previous, false, lastStepIndex(previous));
-  else view.value = 'lessons';
+  else showLessons();
 }
 
 const playsTwice = ({ rule }: LessonSource): boolean => rule?.thenOn === true;

@@ -6,7 +6,7 @@ import { LANGUAGES } from '#simulator/scenarios/index.js';
 import { errorMessage } from '../sources/messages.js';
 import { language, t } from '../texts/translations.js';
 import { followAddress } from './address.js';
-import { startLesson } from './commands.js';
+import { showLessons, startLesson } from './commands.js';
 import {
   addLesson,
   findBuiltIn,
@@ -16,7 +16,7 @@ import {
   type LessonSource,
 } from './lessons.js';
 import { decodeText, encodeText } from './link.js';
-import { showToast, view } from './store.js';
+import { showToast } from './store.js';
 
 export async function openLessonFile(name: string, content: string): Promise<void> {
   const added = tryToAdd(name, content, await encodeText(content));
@@ -30,7 +30,7 @@ export async function openLessonAddress(parameters: URLSearchParams): Promise<vo
   followAddress(() => {
     language.value = LANGUAGES.find((each) => each === parameters.get('lang')) ?? language.value;
     if (definition === undefined) {
-      view.value = 'lessons';
+      showLessons();
       return;
     }
     const step = Math.max(1, Math.trunc(Number(parameters.get('step'))) || 1);

@@ -4,13 +4,13 @@
  */
 import { followAddress, keyAddress, lessonAddress } from './address.js';
 import { isStandalone } from './assets.js';
-import { detectLiveCluster, leaveLesson, openLive, openPlayground, saveToken } from './commands.js';
+import { leaveLesson, openDefaultSource, openPlayground, saveToken } from './commands.js';
 import { live, showKey } from './data.js';
 import { formatKeyAddress, parseAddress, parseKeyAddress } from './key-address.js';
 import { openLessonAddress } from './lesson-sharing.js';
 import { decompressLink } from './link.js';
 import { setPlayback } from './playback.js';
-import { lesson, playback, STANDARD_START, view } from './store.js';
+import { lesson, playback, view } from './store.js';
 
 /**
  * `#s=` opens a playground at a certain moment, and `#lesson=` a lesson. Otherwise this opens the running cluster, or
@@ -23,12 +23,10 @@ export async function openFromUrl(): Promise<void> {
   takeToken(parameters.get('token'));
   if (parameters.has('key')) view.value = 'data';
   if (isAboutLessons(parameters)) await openLessonAddress(parameters);
-  if (script === null && (lesson.value === null || !parameters.has('lesson'))) {
-    if (isStandalone || !(await openLive())) openPlayground({ start: STANDARD_START });
+  if (script === null) {
+    if (lesson.value === null) await openDefaultSource();
     return;
   }
-  detectLiveCluster();
-  if (script === null) return;
   // If the link is damaged, the error text takes its place. The worker then reports an invalid link.
   openPlayground({ link: await decompressLink(script).catch(String) });
   setPlayback({ ...playback.value, isPlaying: false });

@@ -55,8 +55,6 @@ export const isPresenting = signal(false);
 export const showsDetails = signal(false);
 export const isDetailed = computed(() => showsDetails.value && !isPresenting.value);
 export const isTrafficOn = signal(false);
-/** Whether a running cluster is available, even if another source is open. */
-export const hasLive = signal(false);
 
 export interface OpenLesson {
   readonly definition: LessonSource;

@@ -17,7 +17,10 @@ export const LESSON_TEXTS = {
   'end presentation': ['terminar la presentación', 'terminer la présentation'],
   help: ['ayuda', 'aide'],
   source: ['origen', 'source'],
-  'live cluster': ['clúster real', 'cluster réel'],
+  'Open your cluster': ['Abrir su clúster', 'Ouvrir votre cluster'],
+  'Simulated nodes and data': ['Nodos y datos simulados', 'Nœuds et données simulés'],
+  'A recording of the past': ['Una grabación del pasado', 'Un enregistrement du passé'],
+  simulated: ['simulado', 'simulé'],
   'copy into playground': ['copiar al simulador', 'copier dans le simulateur'],
   'f: copy the current data of all nodes into the playground, and continue there': [
     'f: copiar los datos actuales de todos los nodos al simulador, y seguir allí',
@@ -102,6 +105,10 @@ export const LESSON_TEXTS = {
   'Write Raft’s rules yourself, in the exercises:': [
     'Programe las reglas de Raft en los ejercicios:',
     'Codez les règles de Raft dans les exercices :',
+  ],
+  'The course was a simulation. Your real cluster (group of nodes) is unchanged.': [
+    'El curso era una simulación. Su clúster (grupo de nodos) real no ha cambiado.',
+    'Le cours était une simulation. Votre vrai cluster (groupe de nœuds) est intact.',
   ],
   'More lessons': ['Más lecciones', 'Autres leçons'],
   'new playground:': ['nuevo simulador:', 'nouveau simulateur :'],

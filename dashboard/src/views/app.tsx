@@ -17,7 +17,7 @@ import { DataView } from './data/index.js';
 import { LessonView } from './lessons/lesson-view.js';
 import { Lessons } from './lessons/lessons.js';
 import { Metrics } from './metrics/metrics.js';
-import { Banner, DisconnectedWarning } from './shell/banner.js';
+import { Banner, DisconnectedWarning, SourceNotice } from './shell/banner.js';
 import { currentView, Header } from './shell/header.js';
 import { Help } from './shell/help.js';
 import { TimeSlider } from './shell/time-slider.js';
@@ -36,6 +36,7 @@ export function App() {
   return (
     <>
       <Header />
+      <SourceNotice />
       <Banner />
       <main class={isDisconnected.value && cursor.value === null ? 'is-lost' : ''}>
         <DisconnectedWarning />

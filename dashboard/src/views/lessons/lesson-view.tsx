@@ -4,11 +4,16 @@
  */
 import { isRecording } from '#simulator/exercises/recording.js';
 import { conclusionOf, COURSE, type Part } from '#simulator/scenarios/index.js';
-import { dashboardUrl, leaveLesson, playStep, startLesson } from '../../state/commands.js';
-import { goBackward, goForward } from '../../state/lesson-navigation.js';
+import { dashboardUrl, playStep, showLessons, startLesson } from '../../state/commands.js';
+import {
+  closeLesson,
+  goBackward,
+  goForward,
+  leadsToOwnCluster,
+} from '../../state/lesson-navigation.js';
 import { lessonAddress } from '../../state/address.js';
 import { togglePlay } from '../../state/playback.js';
-import { frame, isPlaying, showToast, view, type OpenLesson } from '../../state/store.js';
+import { frame, isPlaying, showToast, type OpenLesson } from '../../state/store.js';
 import { language, t } from '../../texts/translations.js';
 import { copyLink } from '../sharing.js';
 import { IconButton } from '../widgets/icon.js';
@@ -48,7 +53,7 @@ export function LessonView({ lesson }: { lesson: OpenLesson }) {
       data-ended={hasStepEnded(lesson)}
     >
       <div class="lesson-title">
-        <IconButton name="list" label={t('Lessons')} onClick={() => (view.value = 'lessons')} />
+        <IconButton name="list" label={t('Lessons')} onClick={showLessons} />
         <h1>
           {number > 0 && (
             <span class="quiet">
@@ -58,7 +63,11 @@ export function LessonView({ lesson }: { lesson: OpenLesson }) {
           {title}
         </h1>
         <IconButton name="link" label={t('link to this lesson')} onClick={() => void share()} />
-        <IconButton name="close" label={t('leave the lesson')} onClick={leaveLesson} />
+        <IconButton
+          name="close"
+          label={t('leave the lesson')}
+          onClick={() => closeLesson(lesson)}
+        />
       </div>
       {step && !isForBeginners && (
         <p class={stepIndex === 0 && definition.rule !== null ? 'about needed' : 'about'}>
@@ -105,6 +114,7 @@ function Caption({ lesson }: { lesson: OpenLesson }) {
 function Controls({ lesson }: { lesson: OpenLesson }) {
   const { definition, stepIndex, ruleOff } = lesson;
   const isSummary = lesson.steps[stepIndex]?.picture.parts.includes('summary') === true;
+  const lastLabel = leadsToOwnCluster(definition) ? 'Open your cluster' : 'More lessons';
   const ruleLabels = isRecording(definition.rule?.name ?? '')
     ? { off: t('your rule'), on: t('right rule') }
     : { off: t('rule off'), on: t('rule on') };
@@ -144,7 +154,7 @@ function Controls({ lesson }: { lesson: OpenLesson }) {
         aria-disabled={lesson.steps.length === 0}
         onClick={() => goForward(lesson)}
       >
-        {t(isSummary ? 'More lessons' : 'Next')}
+        {t(isSummary ? lastLabel : 'Next')}
       </button>
     </div>
   );

@@ -1,4 +1,5 @@
 /** The last screen of the course: what it has taught, and what to do next. */
+import { isStandalone } from '../../state/assets.js';
 import { t, type Text } from '../../texts/translations.js';
 import { roleIcon } from '../labels.js';
 
@@ -24,13 +25,18 @@ export function Summary() {
         ))}
       </ul>
       <h2>{t('Continue in a terminal, in Relevo’s folder')}</h2>
-      <p class="card">
-        {t('Start a real cluster (a group of nodes), with its dashboard:')} <code>npm start</code>
-      </p>
+      {isStandalone && (
+        <p class="card">
+          {t('Start a real cluster (a group of nodes), with its dashboard:')} <code>npm start</code>
+        </p>
+      )}
       <p class="card">
         {t('Write Raft’s rules yourself, in the exercises:')}{' '}
         <code>npm run exercise -- majority</code>
       </p>
+      {!isStandalone && (
+        <p>{t('The course was a simulation. Your real cluster (group of nodes) is unchanged.')}</p>
+      )}
     </div>
   );
 }

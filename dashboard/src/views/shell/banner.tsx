@@ -6,7 +6,8 @@ import { RENEWAL_ADVICE, toMaker } from '#core/diagnostics/certificate-expiry.js
 import { phrase, type Phrase } from '#core/events/phrase.js';
 import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
 import { describeCuts, named } from '#simulator/playground/index.js';
-import { applyAction } from '../../state/commands.js';
+import { isStandalone } from '../../state/assets.js';
+import { applyAction, dashboardUrl, openLive } from '../../state/commands.js';
 import { isSimulated } from '../../state/consistent-view.js';
 import {
   controlsNodes,
@@ -17,6 +18,7 @@ import {
   lesson,
   sourceKind,
   names,
+  showToast,
   silentMs,
   sourceError,
   toast,
@@ -62,6 +64,26 @@ export function Banner() {
       </p>
     </div>
   );
+}
+
+/** A simulated or recorded cluster looks like the real one. This says which is shown, and leads back. */
+export function SourceNotice() {
+  const kind = sourceKind.value;
+  if (isStandalone || kind === null || kind === 'live' || view.value === 'lessons') return null;
+  return (
+    <p class="banner source-notice" role="status">
+      <b>{t(kind === 'playground' ? 'Simulated nodes and data' : 'A recording of the past')}</b>
+      <button type="button" onClick={() => void returnToLive()}>
+        {t('Open your cluster')}
+      </button>
+    </p>
+  );
+}
+
+async function returnToLive(): Promise<void> {
+  if (!(await openLive())) showToast(t('the live cluster is not available'));
+  // With the link of a playground in the address, a reload would open that playground again.
+  else if (location.hash.startsWith('#s=')) history.replaceState(null, '', dashboardUrl());
 }
 
 function DivergenceAlarm({ status }: { status: ClusterStatus | undefined }) {

@@ -1,11 +1,10 @@
 /**
  * The bar at the top of the dashboard. It has the tabs of the views, the light that shows whether Raft's properties
- * hold, and the buttons that switch between the running cluster and the playground.
+ * hold, and the buttons that lead into the playground.
  */
 import { LiveSource } from '../../sources/live-source.js';
-import { forkLive, openLive, openPlayground, shareLink } from '../../state/commands.js';
+import { forkLive, openPlayground, shareLink } from '../../state/commands.js';
 import {
-  hasLive,
   isDisconnected,
   isHelpOpen,
   isOverEtcd,
@@ -95,18 +94,6 @@ function SourceButtons() {
   const openKind = sourceKind.value;
   return (
     <div class="sources" role="group" aria-label={t('source')}>
-      {hasLive.value && openKind !== 'live' && (
-        <button
-          type="button"
-          onClick={() =>
-            void openLive().then(
-              (isOpen) => isOpen || showToast(t('the live cluster is not available')),
-            )
-          }
-        >
-          {t('live cluster')}
-        </button>
-      )}
       {openKind === 'live' && !isOverEtcd.value && seesCluster.value && (
         <button
           type="button"

@@ -48,6 +48,8 @@ export class TrackedNode implements RouterNodeView {
   /** How many reads and writes the node has answered, for the metrics. */
   reads = 0;
   writes = 0;
+  /** The same two counts when the current leader was elected. */
+  countsAtElection = { reads: 0, writes: 0 };
   /** How many requests for the leader the node has answered: writes, and also those for sessions, leases and logins. */
   leaderReplies = 0;
   /** How long the node usually takes to answer the ping of a parallel read. It is 0 until the first answer. */

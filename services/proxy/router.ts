@@ -51,6 +51,8 @@ export class Router {
   readonly #requestEvents: RequestEvents;
   /** True if the last event left work in the queue. The next tick is then due at once. */
   #isDraining = false;
+  /** The newest term in which a node has named a leader. */
+  #electedTerm = 0;
 
   constructor(config: RouterConfig, ports: RouterPorts, rules: RouterRules = ROUTER_RULES) {
     const report: Report = (event) => ports.report(event);
@@ -237,7 +239,15 @@ export class Router {
     node.recordState(state, now);
     this.#dispatcher.monotonicReads.recordState(state);
     this.#failovers.recordState(node.id, state, node.requests.writesWaitingSince, now);
+    if (state.leader !== 0 && state.term > this.#electedTerm) this.#recordElection(state.term);
     this.#reroute(now);
+  }
+
+  /** The dashboard counts from here. With totals, a follower that once led would show more writes than the leader. */
+  #recordElection(term: number): void {
+    this.#electedTerm = term;
+    for (const node of this.#duties.health.nodes)
+      node.countsAtElection = { reads: node.reads, writes: node.writes };
   }
 
   /** This is the hot path, so it updates the routes only if the replies have changed the node's health. */

@@ -212,6 +212,8 @@ export interface RouterNodeView {
   /** How many reads and writes the node has answered. */
   readonly reads: number;
   readonly writes: number;
+  /** The same two counts when the current leader was elected. */
+  readonly countsAtElection: { readonly reads: number; readonly writes: number };
   /** How many requests wait for the node's answer. Running watches do not count. */
   readonly inFlight: number;
 }

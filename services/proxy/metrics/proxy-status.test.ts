@@ -16,6 +16,21 @@ test('the status counts the writes of the leader and the reads of each follower'
   ]);
 });
 
+test('the counts of the routes begin with each leader, and the totals go on', () => {
+  const bench = threeNodes();
+  bench.request(CLIENT, write(1), write(2), read(3));
+  for (const node of [1, 2, 3]) bench.answerAll(node);
+  bench.elect(2, { term: 2 });
+  bench.request(CLIENT, write(4));
+  bench.answerAll(2);
+  // Later reports of the same term change nothing.
+  bench.elect(2, { term: 2 });
+  const { routes, ...totals } = statusOf(bench);
+  expect(routes.map(({ writes }) => writes)).toEqual([0, 1, 0]);
+  expect(routes.map(({ reads }) => reads)).toEqual([0, 0, 0]);
+  expect(totals).toMatchObject({ reads: 1, writes: 3 });
+});
+
 test('opening a session counts neither as a write nor as a read', () => {
   const bench = threeNodes();
   bench.request(CLIENT, read(1, { kind: RequestKind.openSession }), write(2));

@@ -13,12 +13,12 @@ export function proxyStatus(name: string, view: RouterView | undefined, now: num
     queued,
     reads: nodes.reduce((sum, { reads }) => sum + reads, 0),
     writes: nodes.reduce((sum, { writes }) => sum + writes, 0),
-    routes: nodes.map(({ id, health, reads, writes }) => ({
+    routes: nodes.map(({ id, health, reads, writes, countsAtElection }) => ({
       node: id,
       health,
       getsReads: readers.includes(id),
-      reads,
-      writes,
+      reads: reads - countsAtElection.reads,
+      writes: writes - countsAtElection.writes,
     })),
     ...(lastFailover && { lastFailover: failoverStatus(lastFailover, now) }),
     ...(lastHold && {

@@ -337,7 +337,7 @@ export interface RouteStatus {
   health: string;
   /** True if the node is one of those that get linearizable reads in turn. */
   getsReads: boolean;
-  /** Answered by this node since the start of the proxy. */
+  /** Answered by this node since the election of the current leader. */
   reads: number;
   writes: number;
 }

@@ -13,6 +13,7 @@ function factsOf(cluster: { id: string; terms: readonly (number | null)[] }): Cl
       timeoutMs: 300,
       reads: 0,
       writes: 0,
+      countsAtElection: { reads: 0, writes: 0 },
       inFlight: 0,
       state: term === null ? null : nodeState(id, { term }),
     }));

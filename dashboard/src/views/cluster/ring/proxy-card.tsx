@@ -1,6 +1,7 @@
 /**
- * Draws the proxy and its four duties. Each node has a row with its health and its numbers of writes and reads. A route
- * leads from the row to the node, and shows what the node gets now. The election queue is below the rows.
+ * Draws the proxy and its four duties. Each node has a row with its health, and its numbers of writes and reads since
+ * the last election. A route leads from the row to the node, and shows what the node gets now. The election queue is
+ * below the rows.
  *
  * All of this is the router's own view, which may be behind the real state of the nodes. A lesson shows only the
  * routes and the length of the queue.
@@ -68,11 +69,13 @@ const findRoute = (proxy: ProxyStatus | undefined, node: number) =>
 function trafficTo(node: number, proxy: ProxyStatus, atMs: number): readonly Traffic[] {
   const earlier = timeline.frames[timeline.frameIndexAt(atMs - BUSY_MS)]?.status.proxies[0];
   const [route, before] = [findRoute(proxy, node), findRoute(earlier, node)];
+  // After an election the counts begin again, so a smaller one can be new too.
+  const hasAnswered = (now = 0, then = now) => now > 0 && now !== then;
   return KINDS.map((kind) => ({
     kind,
     count: route?.[kind],
     isUsed: kind === 'writes' ? proxy.leader === node : route?.getsReads === true,
-    isBusy: route !== undefined && before !== undefined && route[kind] > before[kind],
+    isBusy: hasAnswered(route?.[kind], before?.[kind]),
   }));
 }
 

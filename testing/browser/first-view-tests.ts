@@ -1,5 +1,6 @@
 /** What a new user sees and does: one calm view, which leads through a failover. */
 import { until } from '../end-to-end/fixture.js';
+import { findDisagreements, watchReplay } from './replayed-scenes.js';
 import { fullSizeTest, live, ownSite } from './site.js';
 
 const CONTROLS_MAX = 25;
@@ -85,11 +86,11 @@ export function testFirstView(): void {
     await until('more requests are answered', async () => (await answered()) > before + 10);
     expect(await page.getByText(/\d+ answered/).innerText()).toMatch(/, 0 failed$/);
     await page.getByLabel('Steady traffic').uncheck();
-    await watched.press('Replay the election in slow motion');
-    await page.locator('.newest-events').getByText(/votes/).first().waitFor();
-    await page.getByRole('heading', { name: 'replay' }).waitFor();
-    expect(await page.locator('.actions, .link-reach').count()).toBe(0);
-    // It returns to the present by itself.
+    const scenes = await watchReplay(watched);
+    expect(findDisagreements(scenes)).toEqual([]);
+    expect(scenes.map(({ sentence }) => sentence).join(' ')).toMatch(
+      /was the leader .* was lost.* asked for votes.* became the leader.* Writes now go/,
+    );
     await page.getByLabel('Steady traffic').check();
     // Without a majority, the queue has time to fill on any host.
     await watched.press('Kill the leader');

@@ -12,15 +12,12 @@ import type {
 import { isSimulated, REPORT_AGE_MS_MAX } from './consistent-view.js';
 import { knowsLaterRole } from './report-order.js';
 
-/** An election that takes longer than this is told as an outage. */
-export const OUTAGE_MS = 3_000;
+/** Followers count as healthy only with their next report after an election. That takes up to this long. */
+export const HEALTH_LAG_MS = 500;
 
-/** The times at which the last failover began and ended, in ms on the source's clock. Of an outage, only the end. */
-export function failoverSpan(failover: Failover, atMs: number): readonly [number, number] {
-  const { agoMs, detectionMs, electionMs, resumptionMs = 0 } = failover;
-  const lengthMs = electionMs > OUTAGE_MS ? OUTAGE_MS : detectionMs + electionMs;
-  return [atMs - agoMs - lengthMs, atMs - agoMs + resumptionMs];
-}
+/** When the old leader failed, in ms on the source's clock. `atMs` is the time of the status that reports it. */
+export const failedAtMs = ({ agoMs, detectionMs, electionMs }: Failover, atMs: number): number =>
+  atMs - agoMs - electionMs - detectionMs;
 
 export const isElectionLine = ({ role, vote }: FeedLine): boolean =>
   role !== undefined || vote !== undefined;

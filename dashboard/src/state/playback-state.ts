@@ -1,25 +1,21 @@
 /** The state of the playback as one value, and its transitions. All times are in ms on the source's clock. */
-import type { ClusterStatus, Failover } from '#proto/generated/relevo/v1/status.js';
-import { failoverSpan } from './elections.js';
+import type { Scene } from './replay-scenes.js';
 
 export const SPEEDS = [0.02, 0.05, 0.1, 0.25, 0.5, 1, 2, 5] as const;
 type Speed = (typeof SPEEDS)[number];
 
-/** A replay stretches its failover to at most this time, and adds this share before and after it. */
-const REPLAY = { ms: 8_000, margin: 0.3 };
-/** The proxy reports its empty queue within this time after an election. */
-const MARGIN_MS_MIN = 30;
+/** At speed 1, each scene of a replay stays for this long, in real time. That is enough to read its sentence. */
+const SCENE_MS = 2_500;
 
-/** A part of the past that shows one failover. */
-interface Replay {
+/** Shows one failover, scene by scene. */
+export interface Replay {
   readonly shows: 'replay';
+  /** The time of the current scene. */
   readonly cursorMs: number;
-  readonly startMs: number;
-  readonly failover: Failover;
-  /** When the old leader failed. Of an outage, when its last seconds began. */
-  readonly failedMs: number;
-  readonly electedMs: number;
-  readonly endMs: number;
+  readonly scenes: readonly Scene[];
+  readonly sceneIndex: number;
+  /** How much of `SCENE_MS` has passed. */
+  readonly shownMs: number;
   readonly speedBefore: Speed;
 }
 
@@ -45,34 +41,20 @@ export function toPast(state: Playback, cursorMs: number): Playback {
   return { shows: 'past', cursorMs, isPlaying: false, speed: chosenSpeed(state) };
 }
 
-/** `atMs` is the time of the status that has reported the failover. */
-export function toReplay(state: Playback, failover: Failover, atMs: number): Playback {
-  const [fromMs, toMs] = failoverSpan(failover, atMs);
-  const marginMs = Math.max(MARGIN_MS_MIN, REPLAY.margin * (toMs - fromMs));
-  return {
-    shows: 'replay',
-    cursorMs: fromMs - marginMs,
-    startMs: fromMs - marginMs,
-    failover,
-    failedMs: fromMs,
-    electedMs: atMs - failover.agoMs,
-    endMs: toMs + marginMs,
-    isPlaying: true,
-    speed: roundSpeedUp((toMs - fromMs) / REPLAY.ms),
-    speedBefore: chosenSpeed(state),
-  };
+export function toReplay(state: Playback, scenes: readonly Scene[]): Playback {
+  const start = { cursorMs: 0, sceneIndex: 0, shownMs: 0, speedBefore: chosenSpeed(state) };
+  return toScene({ ...start, shows: 'replay', scenes, isPlaying: true, speed: 1 }, 0);
 }
 
-export const isBeforeFailure = (state: Playback): boolean =>
-  state.shows === 'replay' && state.cursorMs < state.failedMs;
+/** After the last scene comes the present. */
+export function toScene(state: Playback & Replay, sceneIndex: number): Playback {
+  const scene = state.scenes[sceneIndex];
+  if (scene === undefined) return toPresent(state, true);
+  return { ...state, sceneIndex, shownMs: 0, cursorMs: scene.status.atMs };
+}
 
-/** A proxy reports a failover only at its end, so the frames of a replay have the previous one. This replaces it. */
-export function withReplayedFailover(status: ClusterStatus, state: Playback): ClusterStatus {
-  const [proxy, ...others] = status.proxies;
-  if (state.shows !== 'replay' || proxy === undefined) return status;
-  const agoMs = status.atMs - state.electedMs;
-  const lastFailover = isBeforeFailure(state) ? undefined : { ...state.failover, agoMs };
-  const isOwnHold = status.atMs - (proxy.lastHold?.agoMs ?? Infinity) >= state.failedMs;
-  const lastHold = isOwnHold ? proxy.lastHold : undefined;
-  return { ...status, proxies: [{ ...proxy, lastFailover, lastHold }, ...others] };
+/** Lets `ms` of real time pass. Each scene gets its whole time, even if the browser was late with the one before. */
+export function advanceReplay(state: Playback & Replay, ms: number): Playback {
+  const shownMs = state.shownMs + ms * state.speed;
+  return shownMs < SCENE_MS ? { ...state, shownMs } : toScene(state, state.sceneIndex + 1);
 }

@@ -2,18 +2,20 @@
  * Controls the time that the dashboard shows: play, pause, speed, and steps. The cursor is the selected time in the
  * past, or null for the newest frame (status of the cluster). The playground waits while the user looks at its past.
  */
-import type { Failover } from '#proto/generated/relevo/v1/status.js';
 import type { Playable } from '../sources/source.js';
 import { t } from '../texts/translations.js';
 import { isElectionLine } from './elections.js';
 import {
+  advanceReplay,
   roundSpeedUp,
   SPEEDS,
   toPast,
   toPresent,
   toReplay,
+  toScene,
   type Playback,
 } from './playback-state.js';
+import type { Scene } from './replay-scenes.js';
 import { slowMotionFactor } from './slow-motion.js';
 import {
   cursor,
@@ -73,16 +75,23 @@ function shortestTravelMs(): number {
 export function advanceCursor(ms: number): void {
   const state = playback.value;
   if (state.shows === 'present' || !state.isPlaying) return;
+  if (state.shows === 'replay') return continueReplay(advanceReplay(state, ms));
   const cursorMs =
     state.cursorMs + ms * state.speed * slowMotionFactor(state.speed, shortestTravelMs());
-  const endMs = state.shows === 'replay' ? state.endMs : (timeline.frames.at(-1)?.status.atMs ?? 0);
-  if (cursorMs < endMs) playback.value = { ...state, cursorMs };
+  if (cursorMs < (timeline.frames.at(-1)?.status.atMs ?? 0))
+    playback.value = { ...state, cursorMs };
   else goLive();
 }
 
-/** Plays the failover of the status at `atMs` in slow motion, and then returns to the present. */
-export function replay(failover: Failover, atMs: number): void {
-  setPlayback(toReplay(playback.value, failover, atMs));
+/** Shows these scenes one after the other, and then returns to the present. */
+export function replay(scenes: readonly Scene[]): void {
+  setPlayback(toReplay(playback.value, scenes));
+}
+
+/** How the present goes on after the last scene depends on the source. */
+function continueReplay(next: Playback): void {
+  if (next.shows === 'replay') playback.value = next;
+  else goLive();
 }
 
 export function setSpeed(next: number): void {
@@ -100,8 +109,16 @@ export function goLive(): void {
   setPlayback(toPresent(playback.value, kind === 'playground' ? isPlaying.value : kind === 'live'));
 }
 
-/** Moves by frames and election events. Past the newest frame, it goes live or runs the playground's next event. */
+/**
+ * Moves by frames and election events, and in a replay by scenes. Past the newest frame, it goes live or runs the
+ * playground's next event.
+ */
 export function shiftCursor(by: number): void {
+  const state = playback.value;
+  if (state.shows === 'replay')
+    return continueReplay(
+      toScene({ ...state, isPlaying: false }, Math.max(0, state.sceneIndex + by)),
+    );
   const times = timeline.moments();
   const nowMs = cursor.value ?? Infinity;
   const next = times.findLastIndex((ms) => ms <= nowMs) + by;

@@ -9,11 +9,11 @@ import { LiveSource } from '../sources/live-source.js';
 import type { LessonStep } from '../sources/messages.js';
 import { NO_NODE, type Frame, type Source } from '../sources/source.js';
 import { t } from '../texts/translations.js';
-import { consistentView, findLeader, isSimulated, REPORT_AGE_MS_MAX } from './consistent-view.js';
+import { findLeader, isSimulated } from './consistent-view.js';
 import { statusAt } from './elections.js';
 import type { LessonSource } from './lessons.js';
 import { findCell, type CellState } from './log-columns.js';
-import { isBeforeFailure, withReplayedFailover, type Playback } from './playback-state.js';
+import type { Playback } from './playback-state.js';
 import { Timeline } from './timeline.js';
 import { markUnknown } from './unknown-status.js';
 
@@ -39,6 +39,11 @@ export const playback = signal<Playback>({
 export const cursor = computed(() =>
   playback.value.shows === 'present' ? null : playback.value.cursorMs,
 );
+/** The scene that a replay shows now. */
+export const scene = computed(() => {
+  const state = playback.value;
+  return state.shows === 'replay' ? state.scenes[state.sceneIndex] : undefined;
+});
 export const isPlaying = computed(() => playback.value.isPlaying);
 export const speed = computed(() => playback.value.speed);
 export const sourceError = signal<string | null>(null);
@@ -96,13 +101,8 @@ const reportedFrame = computed<Frame | null>(() => {
     const index = timeline.frameIndexAt(cursorMs);
     const before = all[index];
     if (before === undefined) return null;
-    // A replay knows when the leader failed, which is more exact than its last report.
-    const lookahead = isBeforeFailure(playback.value) ? 0 : LOOKAHEAD_FRAMES;
-    const later = all.slice(index + 1, index + 1 + lookahead).map((each) => each.status);
-    const status = withReplayedFailover(
-      statusAt(before.status, later, feed.value, cursorMs),
-      playback.value,
-    );
+    const later = all.slice(index + 1, index + 1 + LOOKAHEAD_FRAMES).map((each) => each.status);
+    const status = statusAt(before.status, later, feed.value, cursorMs);
     return status === before.status ? before : { ...before, status };
   }
   const newest = all.at(-1);
@@ -113,12 +113,9 @@ const reportedFrame = computed<Frame | null>(() => {
 /** The frame that the views draw. */
 export const frame = computed<Frame | null>(() => {
   const reported = reportedFrame.value;
-  if (reported === null || isSimulated(reported.status)) return reported;
-  const { atMs } = reported.status;
-  const earlier = timeline.frames
-    .slice(timeline.frameIndexAt(atMs - REPORT_AGE_MS_MAX), timeline.frameIndexAt(atMs))
-    .map(({ status }) => status);
-  return { ...reported, status: consistentView(reported.status, earlier) };
+  if (reported === null) return null;
+  const status = scene.value?.status ?? timeline.consistent(reported.status);
+  return status === reported.status ? reported : { ...reported, status };
 });
 
 /** The leader whose report sets the moment of the drawn logs. The playground needs none. */

@@ -3,9 +3,14 @@
  * bound the memory, old frames are thinned out, and the oldest lines are dropped.
  */
 import { addToFeed } from '#core/events/feed.js';
-import type { FeedLine } from '#proto/generated/relevo/v1/status.js';
+import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.js';
 import { NO_NODE, type Frame } from '../sources/source.js';
-import { currentReports } from './consistent-view.js';
+import {
+  consistentView,
+  currentReports,
+  isSimulated,
+  REPORT_AGE_MS_MAX,
+} from './consistent-view.js';
 import { isElectionLine } from './elections.js';
 
 const FRAMES_MAX = 3_000;
@@ -68,6 +73,16 @@ export class Timeline {
       else high = middle - 1;
     }
     return low;
+  }
+
+  /** Makes one picture from the reports in this status, with the help of the frames before it. */
+  consistent(status: ClusterStatus): ClusterStatus {
+    if (isSimulated(status)) return status;
+    const { atMs } = status;
+    const earlier = this.frames
+      .slice(this.frameIndexAt(atMs - REPORT_AGE_MS_MAX), this.frameIndexAt(atMs))
+      .map((frame) => frame.status);
+    return consistentView(status, earlier);
   }
 
   /** Returns the times of all frames and of the election events between them, in ascending order. */

@@ -135,6 +135,43 @@ export const CLUSTER_TEXTS = {
     'El proxy retiene las peticiones un tiempo: {count} en espera.',
     'Le proxy garde les requêtes un moment : {count} en attente.',
   ],
+  '{name} was the leader of term {term}.': [
+    '{name} era el líder del mandato {term}.',
+    '{name} était le leader du mandat {term}.',
+  ],
+  '{name} asked a follower to take over.': [
+    '{name} pidió a un seguidor que tomara el relevo.',
+    '{name} a demandé à un suiveur de prendre le relais.',
+  ],
+  'The proxy held {requests} in its queue.': [
+    'El proxy retuvo {requests} en su cola.',
+    'Le proxy a gardé {requests} dans sa file.',
+  ],
+  'For a while, too few nodes were left to elect a leader.': [
+    'Durante un tiempo, no quedaron nodos suficientes para elegir un líder.',
+    'Pendant un moment, il restait trop peu de nœuds pour élire un leader.',
+  ],
+  '{name} came back.': ['{name} volvió.', '{name} est revenu.'],
+  '{names} asked for votes, to lead in term {term}.': [
+    'Hubo una petición de votos de {names} para el mandato {term}.',
+    'Il y a eu une demande de votes de {names} pour le mandat {term}.',
+  ],
+  '{names} asked for votes in term {term}, but nobody won.': [
+    'Nadie ganó el mandato {term}: faltaron votos para {names}.',
+    'Personne n’a gagné le mandat {term} : il a manqué des voix à {names}.',
+  ],
+  'A majority voted for {name}, and it became the leader.': [
+    'Una mayoría votó por {name}, que pasó a ser el líder.',
+    'Une majorité a voté pour {name}, qui est devenu le leader.',
+  ],
+  'The held requests went on. Writes now go to {name}.': [
+    'Las peticiones retenidas siguieron su camino. Las escrituras van ahora a {name}.',
+    'Les requêtes gardées sont reparties. Les écritures vont maintenant à {name}.',
+  ],
+  'Writes now go to {name}.': [
+    'Las escrituras van ahora a {name}.',
+    'Les écritures vont maintenant à {name}.',
+  ],
   'Replay the election in slow motion': [
     'Repetir la elección a cámara lenta',
     'Revoir l’élection au ralenti',

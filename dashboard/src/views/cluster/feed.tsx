@@ -9,10 +9,9 @@ import { named } from '#simulator/playground/index.js';
 import { NO_NODE } from '../../sources/source.js';
 import { isElectionLine } from '../../state/elections.js';
 import { seek } from '../../state/playback.js';
-import { names, nodeName, playback, visibleLines } from '../../state/store.js';
+import { names, nodeName, visibleLines } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { formatEvent, formatTime } from '../formats.js';
-import { tellCause } from './sentences.js';
 
 const LINES_MAX = 80;
 
@@ -83,13 +82,11 @@ function EventText({ line }: { line: FeedLine }) {
 
 const LINES_PRESENTED = 4;
 
-/** The short feed of a replay. The newest event is shown large. */
+/** The short feed for a user who steps through the past. The newest event is shown large. */
 export function NewestEvents() {
   // The proxy's changes of routes follow each election, and would replace its winner at once.
   const isShown = (line: FeedLine) => FILTERS.important(line) && line.kind !== 'routing';
-  const replay = playback.value.shows === 'replay' ? playback.value : undefined;
-  const lines = visibleLines.value.filter(({ atMs }) => atMs >= (replay?.startMs ?? -Infinity));
-  const newest = lines.filter(isShown).slice(-LINES_PRESENTED).reverse();
+  const newest = visibleLines.value.filter(isShown).slice(-LINES_PRESENTED).reverse();
   return (
     <section class="newest-events" aria-label={t('What happens')}>
       {newest.map((line, index) => (
@@ -97,9 +94,6 @@ export function NewestEvents() {
           <EventText line={line} />
         </p>
       ))}
-      {replay && replay.cursorMs >= replay.failedMs && (
-        <p>{tellCause(replay.failover, nodeName)}</p>
-      )}
     </section>
   );
 }

@@ -2,8 +2,9 @@
  * The Cluster view. At first it tells one story: the picture, the user's writes, the button that kills the leader, and
  * what has happened. The button Details adds the rest. If the backend is etcd, what etcd does not report is left out.
  */
+import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
 import { findLeader } from '../../state/consistent-view.js';
-import { cursor, frame, isDetailed, isOverEtcd, isPresenting } from '../../state/store.js';
+import { cursor, frame, isDetailed, isOverEtcd, isPresenting, scene } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { Actions, ClusterActions } from './actions.js';
 import { Feed, NewestEvents } from './feed.js';
@@ -13,14 +14,11 @@ import { Logs } from './logs.js';
 import { NodeTable } from './node-table.js';
 import { Overview } from './overview.js';
 import { Ring } from './ring/ring.js';
-import { Headline, Story } from './story.js';
+import { Headline, ReplayStory, Story } from './story.js';
 
 export function ClusterView() {
   const status = frame.value?.status;
   if (status === undefined) return <p class="empty">{t('loading …')}</p>;
-  // A lecture and the replay of an election go vote by vote, so they show the events with their reasons.
-  const isStepwise =
-    cursor.value !== null && (isPresenting.value || findLeader(status) === undefined);
   return (
     <div class={`cluster ${isDetailed.value ? 'detailed' : ''}`}>
       <section class="picture" aria-label={t('the cluster')}>
@@ -38,10 +36,18 @@ export function ClusterView() {
       <section class="panel" aria-label={t('state')}>
         <Headline status={status} />
         {!isOverEtcd.value && <Actions status={status} />}
-        {!isDetailed.value && (isStepwise ? <NewestEvents /> : <Story status={status} />)}
+        {!isDetailed.value && <Narration status={status} />}
         {isDetailed.value && <NodeTable />}
         {isDetailed.value && <Feed />}
       </section>
     </div>
   );
+}
+
+function Narration({ status }: { status: ClusterStatus }) {
+  if (scene.value !== undefined) return <ReplayStory />;
+  // Steps through a lecture or an election go vote by vote, so they show the events with their reasons.
+  const isStepwise =
+    cursor.value !== null && (isPresenting.value || findLeader(status) === undefined);
+  return isStepwise ? <NewestEvents /> : <Story status={status} />;
 }

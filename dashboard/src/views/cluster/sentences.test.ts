@@ -1,6 +1,4 @@
 import type { ClusterStatus, Failover } from '#proto/generated/relevo/v1/status.js';
-import { failoverSpan } from '../../state/elections.js';
-import { toReplay, withReplayedFailover } from '../../state/playback-state.js';
 import { summariseHealth, tellAnswer, tellStory } from './sentences.js';
 
 const NAMES = ['ada', 'bob', 'cy'];
@@ -53,21 +51,6 @@ test('the story never tells of another election than that of the leader shown', 
   expect(told(3)).toMatch(/^The leader ada was lost: its connections closed. t2 means/);
 });
 
-test('a replay tells its own failover, although its frames have the previous one', () => {
-  // bob fails at 200,000 ms, and cy is elected 210 ms later.
-  const next = { ...FAILOVER, from: 2, to: 3, term: 3, cause: 'silence' };
-  const replay = toReplay({ shows: 'present', isPlaying: true, speed: 1 }, next, 201_210);
-  const told = (cursorMs: number, status: ClusterStatus) => {
-    const state = { ...replay, cursorMs };
-    return story(withReplayedFailover(status, state));
-  };
-  const before = cluster(['follower', 'leader', 'follower']);
-  expect(told(199_990, before)).toMatch(/^The proxy sends writes/);
-  expect(told(200_010, before)).toMatch(/^The leader bob stopped answering. t2 means/);
-  const after = cluster(['follower', 'down', 'leader'], FAILOVER, {}, 3);
-  expect(told(200_210, after)).toMatch(/^The leader bob stopped .* cy for term 3. t3 means/);
-});
-
 test('beside a leader that was just elected, an older health does not deny writes', () => {
   const detail = (bob: string, agoMs: number) =>
     summariseHealth(cluster(['down', bob, 'follower'], { ...FAILOVER, agoMs }, { serves: false }))
@@ -91,11 +74,10 @@ test('an outage counts the nodes that run, and tells what ends it', () => {
   expect(story(status)).toContain('Bring 1 back to end the outage.');
 });
 
-test('after an outage, the story tells of failed requests, and only its end is replayed', () => {
+test('after an outage, the story tells of failed requests', () => {
   const told = story(cluster(['down', 'leader', 'follower'], OUTAGE));
   expect(told).toMatch(/no majority.* failed/);
   expect(told).not.toContain('held');
-  expect(failoverSpan(OUTAGE, 200_000)).toEqual([196_000, 199_000]);
 });
 
 test('the health never counts a node that is shown as down', () => {

@@ -4,10 +4,11 @@
  */
 import type { ClusterStatus, Failover } from '#proto/generated/relevo/v1/status.js';
 import type { ActionAnswer, CallStatus } from '../../sources/source.js';
-import { counted, t, type Text } from '../../texts/translations.js';
+import { counted, language, t, type Text } from '../../texts/translations.js';
 import { formatMs } from '../formats.js';
 import { findLeader, isSimulated } from '../../state/consistent-view.js';
-import { failoverSpan, OUTAGE_MS } from '../../state/elections.js';
+import { failedAtMs, HEALTH_LAG_MS } from '../../state/elections.js';
+import type { Step } from '../../state/replay-scenes.js';
 
 const CAUSES: Readonly<Record<string, Text>> = {
   silence: 'The leader {name} stopped answering.',
@@ -23,8 +24,8 @@ export interface Sentence {
   readonly tone: Severity;
 }
 
-/** Followers count as healthy only with their next report after an election. That takes up to this long. */
-const HEALTH_LAG_MS = 500;
+/** An election that takes longer than this is told as an outage. */
+const OUTAGE_MS = 3_000;
 
 function hasJustElected(status: ClusterStatus): boolean {
   const failover = status.proxies[0]?.lastFailover;
@@ -63,7 +64,7 @@ export function summariseHealth(status: ClusterStatus): {
   return { severity, summary, detail };
 }
 
-export const tellCause = ({ cause, from }: Failover, nameOf: (node: number) => string): string =>
+const tellCause = ({ cause, from }: Failover, nameOf: (node: number) => string): string =>
   t(CAUSES[cause] ?? 'The leader {name} had a problem.', { name: nameOf(from) });
 
 /** The last failover, and then the present. */
@@ -110,7 +111,7 @@ export function tellStory(status: ClusterStatus, nameOf: (node: number) => strin
     );
     if (electionMs > OUTAGE_MS) {
       say('bad', t('Until then, there was no majority. Requests that could not wait failed.'));
-    } else if (hold !== undefined && atMs - hold.agoMs >= failoverSpan(failover, atMs)[0]) {
+    } else if (hold !== undefined && atMs - hold.agoMs >= failedAtMs(failover, atMs)) {
       // An older hold belongs to an earlier election.
       const requests = counted(hold.requests, 'requests');
       say('warning', t('Meanwhile, the proxy held {requests} for the new leader.', { requests }));
@@ -122,6 +123,44 @@ export function tellStory(status: ClusterStatus, nameOf: (node: number) => strin
   say('', t('t{term} means term {term}. Each election begins a new term.', { term: leader.term }));
   say('', t('A write is safe when {majority} of {all} nodes have it in their logs.', sizes));
   return story;
+}
+
+/** The sentence for one scene of a replay. */
+export function tellStep(step: Step, nameOf: (node: number) => string): Sentence {
+  const say = (tone: Severity, text: string) => ({ tone, text });
+  const name = 'node' in step ? nameOf(step.node) : '';
+  const term = 'term' in step ? step.term : 0;
+  const names = new Intl.ListFormat(language.value).format(
+    'candidates' in step ? step.candidates.map(nameOf) : [],
+  );
+  const requests = counted('requests' in step ? step.requests : 0, 'requests');
+  switch (step.kind) {
+    case 'led':
+      return say('', t('{name} was the leader of term {term}.', { name, term }));
+    case 'lost':
+      return say('bad', tellCause(step.failover, nameOf));
+    case 'handover':
+      return say('', t('{name} asked a follower to take over.', { name }));
+    case 'held':
+      return say('warning', t('The proxy held {requests} in its queue.', { requests }));
+    case 'no-majority':
+      return say('bad', t('For a while, too few nodes were left to elect a leader.'));
+    case 'returned':
+      return say('', t('{name} came back.', { name }));
+    case 'asked':
+      return say('', t('{names} asked for votes, to lead in term {term}.', { names, term }));
+    case 'undecided':
+      return say(
+        'warning',
+        t('{names} asked for votes in term {term}, but nobody won.', { names, term }),
+      );
+    case 'won':
+      return say('good', t('A majority voted for {name}, and it became the leader.', { name }));
+    case 'resumed':
+      return step.requests > 0
+        ? say('good', t('The held requests went on. Writes now go to {name}.', { name }))
+        : say('good', t('Writes now go to {name}.', { name }));
+  }
 }
 
 /** The answer to a request of the user. */

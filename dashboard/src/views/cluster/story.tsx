@@ -2,6 +2,7 @@
 import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
 import { findLeader } from '../../state/consistent-view.js';
 import { replay } from '../../state/playback.js';
+import { findScenes } from '../../state/replay-scenes.js';
 import {
   controlsNodes,
   isDisconnected,
@@ -9,13 +10,14 @@ import {
   isPresenting,
   nodeName,
   playback,
+  scene,
   showsDetails,
   timeline,
 } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { displayRole, termClass } from '../labels.js';
 import { Icon } from '../widgets/icon.js';
-import { summariseHealth, tellStory } from './sentences.js';
+import { summariseHealth, tellStep, tellStory } from './sentences.js';
 
 export function Headline({ status }: { status: ClusterStatus }) {
   const leader = findLeader(status);
@@ -50,12 +52,9 @@ export function Headline({ status }: { status: ClusterStatus }) {
 export function Story({ status }: { status: ClusterStatus }) {
   if (isDisconnected.value) return null;
   const failover = status.proxies[0]?.lastFailover;
-  const isReplaying = playback.value.shows === 'replay';
-  const canReplay =
-    failover !== undefined &&
-    failover.term === findLeader(status)?.status?.term &&
-    // Frames are recorded only while a dashboard is open.
-    status.atMs - failover.agoMs > (timeline.frames[0]?.status.atMs ?? Infinity);
+  const isShown = failover?.term === findLeader(status)?.status?.term;
+  // Members of etcd report no votes.
+  const scenes = isShown && !isOverEtcd.value ? findScenes(timeline, status) : [];
   return (
     <section class="story" aria-label={t('What happens')}>
       <ol>
@@ -64,17 +63,37 @@ export function Story({ status }: { status: ClusterStatus }) {
             {text}
           </li>
         ))}
-        {failover === undefined && !isReplaying && controlsNodes.value && (
+        {failover === undefined && controlsNodes.value && (
           <li class="invitation">
             {t('Switch on the traffic, and kill the leader. What will the others do?')}
           </li>
         )}
       </ol>
-      {canReplay && !isReplaying && !isOverEtcd.value && (
-        <button type="button" class="text" onClick={() => replay(failover, status.atMs)}>
+      {scenes.length > 0 && (
+        <button type="button" class="text" onClick={() => replay(scenes)}>
           <Icon name="play" /> {t('Replay the election in slow motion')}
         </button>
       )}
+    </section>
+  );
+}
+
+/** The steps of a replay so far. The last one is the one that the picture shows. */
+export function ReplayStory() {
+  const [state, current] = [playback.peek(), scene.value];
+  const told = state.shows === 'replay' ? state.scenes.slice(0, state.sceneIndex + 1) : [];
+  return (
+    <section class="story replayed" aria-label={t('What happens')}>
+      <ol aria-live="polite">
+        {told.map((each, index) => {
+          const { text, tone } = tellStep(each.step, nodeName);
+          return (
+            <li key={index} class={tone} aria-current={each === current && 'step'}>
+              {text}
+            </li>
+          );
+        })}
+      </ol>
     </section>
   );
 }

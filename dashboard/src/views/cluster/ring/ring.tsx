@@ -18,6 +18,7 @@ import {
   sourceKind,
   names,
   nodeName,
+  scene,
   visibleLines,
 } from '#dashboard/src/state/store.js';
 import { t } from '#dashboard/src/texts/translations.js';
@@ -213,11 +214,9 @@ const VOTE_REPLY_MS = { live: 2_500, recording: 2_500, playground: 250 } as cons
 /** Draws each vote reply beside its voter, on the side that faces the candidate. */
 function VoteReplies({ positions }: { positions: Positions }) {
   const atMs = cursor.value ?? frame.value?.status.atMs ?? 0;
-  const replies = voteRepliesAt(
-    visibleLines.value,
-    atMs,
-    VOTE_REPLY_MS[sourceKind.value ?? 'live'],
-  );
+  const replies =
+    scene.value?.votes ??
+    voteRepliesAt(visibleLines.value, atMs, VOTE_REPLY_MS[sourceKind.value ?? 'live']);
   return (
     <g class="answers">
       {replies.map((line) => (

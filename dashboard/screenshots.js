@@ -29,7 +29,8 @@ await withDashboard(async (relevo, open) => {
   await relevo.put(key, value, { ttl: 90 });
   const watched = await open();
   for (const name of ['Data', 'show values', ...SERVICES.path]) await watched.press(name);
-  await watched.page.locator('.history .short-value').nth(2).waitFor();
+  // Only the oldest version shows its value. The others show what has changed.
+  await watched.page.locator('.history li:nth-child(3) .short-value').waitFor();
   for (const colorScheme of ['light', 'dark']) {
     await watched.page.emulateMedia({ colorScheme });
     await watched.page.screenshot({ path: join(OUT, `data-${colorScheme}.png`) });

@@ -91,6 +91,13 @@ export function testFirstView(): void {
     expect(scenes.map(({ sentence }) => sentence).join(' ')).toMatch(
       /was the leader .* was lost.* asked for votes.* became the leader.* Writes now go/,
     );
+    // The arrow keys pause a replay, and move by one step.
+    await watched.press('Replay the election in slow motion');
+    for (const key of ['ArrowLeft', 'ArrowLeft', 'ArrowLeft', 'ArrowRight'])
+      await page.keyboard.press(key);
+    await page.locator('.replayed [aria-current]', { hasText: 'was lost' }).waitFor();
+    expect(await watched.violations()).toEqual([]);
+    await page.keyboard.press('l');
     await page.getByLabel('Steady traffic').check();
     // Without a majority, the queue has time to fill on any host.
     await watched.press('Kill the leader');

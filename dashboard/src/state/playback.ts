@@ -75,7 +75,10 @@ function shortestTravelMs(): number {
 export function advanceCursor(ms: number): void {
   const state = playback.value;
   if (state.shows === 'present' || !state.isPlaying) return;
-  if (state.shows === 'replay') return continueReplay(advanceReplay(state, ms));
+  if (state.shows === 'replay') {
+    continueReplay(advanceReplay(state, ms));
+    return;
+  }
   const cursorMs =
     state.cursorMs + ms * state.speed * slowMotionFactor(state.speed, shortestTravelMs());
   if (cursorMs < (timeline.frames.at(-1)?.status.atMs ?? 0))
@@ -115,10 +118,10 @@ export function goLive(): void {
  */
 export function shiftCursor(by: number): void {
   const state = playback.value;
-  if (state.shows === 'replay')
-    return continueReplay(
-      toScene({ ...state, isPlaying: false }, Math.max(0, state.sceneIndex + by)),
-    );
+  if (state.shows === 'replay') {
+    continueReplay(toScene({ ...state, isPlaying: false }, Math.max(0, state.sceneIndex + by)));
+    return;
+  }
   const times = timeline.moments();
   const nowMs = cursor.value ?? Infinity;
   const next = times.findLastIndex((ms) => ms <= nowMs) + by;

@@ -95,7 +95,8 @@ test('a split vote is told as an election that nobody won', () => {
   recording.cluster.advance(100);
   const scenes = recording.do({ type: 'align-timers' }).scenes();
   expect(kindsOf(scenes)).toMatch(/^led lost (undecided )+asked won resumed$/);
-  expect(scenes[2]?.step).toMatchObject({ candidates: expect.arrayContaining(followers) });
+  expect(scenes[2]?.step).toHaveProperty('candidates.length', followers.length);
+  scenes.forEach(expectAgreement);
 });
 
 /** What the picture of a scene must show. */

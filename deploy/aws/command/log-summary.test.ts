@@ -1,9 +1,10 @@
 import { summariseLog } from './log-summary.js';
 
-test("it folds the probe's writes, and keeps the user's and the change of the term", () => {
+test("it folds the probe's writes, and keeps the user's and the change of the term, in order", () => {
   const inspection = `data: the files are intact
   INDEX  TERM  STATE                  ENTRY
   7      1     committed              put city = Lima  Peru
+  8      1     committed              put probe/0123abcd/0 = 0
   9      1     committed              put probe/0123abcd/1 = 1
   10     1     committed              put probe/mine = 1
   11     1     committed              put probe/0123abcd/2 = 2 (by root)
@@ -14,8 +15,9 @@ test("it folds the probe's writes, and keeps the user's and the change of the te
   expect(summariseLog(inspection)).toEqual([
     'INDEX  TERM  ENTRY',
     '7      1     put city = Lima  Peru',
-    '9-11   1     (writes of the probe)',
+    '8-9    1     (writes of the probe)',
     '10     1     put probe/mine = 1',
+    '11     1     (writes of the probe)',
     '       3     (a new leader begins term 3)',
     '14-15  3     (writes of the probe)',
   ]);

@@ -12,7 +12,7 @@ interface Row {
 }
 
 /**
- * Returns a table with the newest writes, one line for those of the probe in each term, and each change of the term.
+ * Returns a table with the newest writes, one line for consecutive writes of the probe, and each change of the term.
  * It has only what Raft replicates. Sizes, checksums and states depend on when each node has synced its files.
  */
 export function summariseLog(inspection: string): string[] {
@@ -34,11 +34,15 @@ export function summariseLog(inspection: string): string[] {
   );
 }
 
+/** Another write ends a row of the probe, so that the indexes stay in order. */
 function foldProbe(writes: readonly Row[]): Row[] {
-  const isOfProbe = ({ entry }: Row) => PROBE_WRITE.test(entry);
-  const [first, last] = [writes.find(isOfProbe), writes.findLast(isOfProbe)];
-  return writes.flatMap((write) => {
-    if (write !== first) return isOfProbe(write) ? [] : [write];
-    return [{ ...write, index: `${write.index}-${last?.index}`, entry: '(writes of the probe)' }];
+  const isOfProbe = (at: number) => PROBE_WRITE.test(writes[at]?.entry ?? '');
+  return writes.flatMap((write, at) => {
+    if (!isOfProbe(at)) return [write];
+    if (isOfProbe(at - 1)) return [];
+    let last = at;
+    while (isOfProbe(last + 1)) last += 1;
+    const index = last === at ? write.index : `${write.index}-${writes[last]?.index}`;
+    return [{ ...write, index, entry: '(writes of the probe)' }];
   });
 }

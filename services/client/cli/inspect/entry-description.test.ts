@@ -54,6 +54,16 @@ test.each([
   ['a put', '"put":{"key":"x","value":"1"}', true],
   ['a delete', '"delete":{"key":"x"}', true],
   ['an unreadable entry', '"of-a-later-release":{}', true],
+  [
+    'a new address of a member',
+    '"change-member":{"action":"update","node":1,"address":"a:1"}',
+    true,
+  ],
+  [
+    'a promotion that came too early',
+    '"change-member":{"action":"promote","node":1,"refused":{"code":"learner-not-ready","message":"wait"}}',
+    false,
+  ],
   ['a no-op', '"no-op":{}', false],
   ['a new session', '"open-session":{"session":77,"owner":"proxy"}', false],
   ['the delete that measures a failover', '"delete":{"key":"\\u0000relevo\\u0000probe"}', false],

@@ -16,6 +16,9 @@ export function isClientWrite(content: string): boolean {
     const { operation } = command;
     if (operation.kind === 'delete')
       return operation.key !== FAILOVER_PROBE_KEY || operation.end !== null;
+    // A promotion is refused until the learner has caught up, and its success is a membership entry, which is no write.
+    // The refusals alone would read like a failure.
+    if (operation.kind === 'change-member') return operation.refusal === null;
     return operation.kind !== 'compact' || operation.auto !== true;
   } catch (error) {
     if (error instanceof CommandMalformed) return true;

@@ -58,9 +58,12 @@ export class Cluster {
     return ['-F', join(this.folder, FILES.sshConfig)];
   }
 
-  /** Lists the instances again and rewrites the configuration of ssh, because public addresses change at each start. */
+  /**
+   * Lists the instances again, also terminated ones. It rewrites the configuration of ssh, because public addresses
+   * change at each start.
+   */
   async refresh(): Promise<readonly Instance[]> {
-    this.#instances = await this.ec2.list();
+    this.#instances = await this.ec2.listAll();
     writeSshConfig(this.folder, this.plan.hosts, (host) => this.instanceOf(host));
     return this.#instances;
   }
@@ -115,7 +118,7 @@ export class Cluster {
 
   /** Returns undefined if the instance is terminated, or was never launched. */
   instanceOf({ instanceId }: Host): Instance | undefined {
-    return this.#instances.find(({ id }) => id === instanceId);
+    return this.#instances.find(({ id, state }) => id === instanceId && state !== 'terminated');
   }
 
   /** Returns the instance of the host with this name. Throws a `Failure` unless it runs. */

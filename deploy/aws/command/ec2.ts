@@ -22,8 +22,11 @@ export interface Selection {
 
 export interface Instance {
   readonly id: string;
-  /** Terminated instances are never listed. */
-  readonly state: 'pending' | 'running' | 'stopping' | 'stopped' | 'shutting-down';
+  readonly state: 'pending' | 'running' | 'stopping' | 'stopped' | 'shutting-down' | 'terminated';
+  /** Why it has stopped or ended, such as `Client.VolumeLimitExceeded: Volume limit exceeded`. */
+  readonly reason: string | null;
+  /** The time of its launch or its last start, as EC2 writes it. */
+  readonly startedAt: string;
   readonly zone: string;
   /** It changes at each start. It is null while the instance is stopped. */
   readonly publicAddress: string | null;
@@ -41,7 +44,9 @@ interface Launch {
 
 interface Described {
   readonly InstanceId: string;
-  readonly State: { readonly Name: Instance['state'] | 'terminated' };
+  readonly State: { readonly Name: Instance['state'] };
+  readonly StateReason?: { readonly Message?: string };
+  readonly LaunchTime: string;
   readonly Placement: { readonly AvailabilityZone: string };
   readonly PrivateIpAddress: string;
   readonly PublicIpAddress?: string;
@@ -144,17 +149,25 @@ export class Ec2 {
     return this.#stack.prepare({ PublicKey: publicKey, SshFrom, AppGroup: appGroup });
   }
 
+  /** Leaves out the terminated instances. */
   async list(): Promise<Instance[]> {
+    return (await this.listAll()).filter(({ state }) => state !== 'terminated');
+  }
+
+  /** EC2 lists a terminated instance for about an hour. */
+  async listAll(): Promise<Instance[]> {
     const { Reservations } = await this.#call<{ Reservations: { Instances: Described[] }[] }>(
       'describe-instances',
       { filters: `Name=tag:${TAG},Values=${this.name}` },
     );
-    return Reservations.flatMap(({ Instances }) => Instances).flatMap(
-      ({ InstanceId: id, State: { Name: state }, Placement, PublicIpAddress = null }) =>
-        state === 'terminated'
-          ? []
-          : { id, state, zone: Placement.AvailabilityZone, publicAddress: PublicIpAddress },
-    );
+    return Reservations.flatMap(({ Instances }) => Instances).map((described) => ({
+      id: described.InstanceId,
+      state: described.State.Name,
+      reason: described.StateReason?.Message || null,
+      startedAt: described.LaunchTime,
+      zone: described.Placement.AvailabilityZone,
+      publicAddress: described.PublicIpAddress ?? null,
+    }));
   }
 
   /** Returns the id and the private address. The instance may be missing from `list` for a while. */

@@ -1,12 +1,13 @@
 /** Starts and launches the instances of a plan. Nothing here terminates one. */
 import type { Cluster } from './cluster.js';
+import type { Instance } from './ec2.js';
+import { explainEnds, findEnds, InstancesEnded } from './ended-instances.js';
 import type { Host } from './plan.js';
 import { BOOT_MS_MAX, explainSsh } from './ssh-failure.js';
-import { Failure, STILL_COSTS, until, waitFor } from './terminal.js';
+import { STILL_COSTS, until, waitFor } from './terminal.js';
 
 const AGAIN = 'The instances are still changing their state. Run the same command again.';
 const SSH_MINUTES_MAX = 5;
-const SSH_ADVICE_MS = 30_000;
 
 /**
  * Makes the stack match the plan, and resolves when ssh reaches each instance that exists.
@@ -30,60 +31,84 @@ export async function startHosts(cluster: Cluster): Promise<Host[]> {
   await waitForHosts(
     cluster,
     plan.hosts.filter((host) => !missing.includes(host)),
+    stopped,
   );
   return missing;
 }
 
-/** Resolves when ssh reaches the new instances. */
+/** Launches these hosts, which must be all without an instance. Resolves when ssh reaches each host of the plan. */
 export async function launchHosts(cluster: Cluster, hosts: readonly Host[]): Promise<void> {
   const { ec2, plan } = cluster;
   for (const host of hosts) {
     const token = `${plan.id}-${host.name}-${host.instanceId ?? 'first'}`;
     const { id, address } = await ec2.launch({ ...host, type: plan.type, token });
-    [host.instanceId, host.address] = [id, address];
+    host.instanceId = id;
+    // A repeated launch may return an instance that has ended meanwhile, and has no address any more.
+    host.address ??= address;
     cluster.save();
-    console.log(`Launched ${host.name}: ${id}, ${address}`);
+    console.log(`Launched ${host.name}: ${id}, ${host.address}`);
   }
   if (hosts.length === 0) return;
   console.log('Waiting for the instances to boot, which can take two minutes ...');
-  await waitForHosts(cluster, hosts);
+  await waitForHosts(cluster, plan.hosts);
 }
 
-async function waitForHosts(cluster: Cluster, hosts: readonly Host[]): Promise<void> {
+/**
+ * Lists the instances again. Throws `InstancesEnded` if EC2 has ended or stopped that of one of these hosts.
+ * `started`: the instances that this command has started, as EC2 listed them before.
+ */
+export async function refuseEnded(
+  cluster: Cluster,
+  hosts: readonly Host[],
+  started: readonly Instance[] = [],
+): Promise<void> {
+  const ends = findEnds(hosts, await cluster.refresh(), started);
+  if (ends.length === 0) return;
+  throw new InstancesEnded(explainEnds(ends, hosts, cluster.plan.hasServed, cluster.ec2.region));
+}
+
+async function waitForHosts(
+  cluster: Cluster,
+  hosts: readonly Host[],
+  started: readonly Instance[] = [],
+): Promise<void> {
   const runs = (host: Host): boolean => {
     const instance = cluster.instanceOf(host);
-    if (instance?.state === 'shutting-down') {
-      throw new Failure(
-        `AWS is terminating ${host.name} (${instance.id}); the console says why. An account for a course may allow only nine instances.`,
-      );
-    }
     return instance?.state === 'running' && instance.publicAddress !== null;
   };
-  const started = until(10, AGAIN, async () => {
-    if (!hosts.every(runs)) await cluster.refresh();
-    return hosts.every(runs);
+  const allRun = () => hosts.every(runs);
+  const askEc2 = () => refuseEnded(cluster, hosts, started);
+  const running = until(10, AGAIN, async () => {
+    if (!allRun()) await askEc2();
+    return allRun();
   });
-  await waitFor('EC2 to start the instances', started);
-  await waitFor('the instances to boot and answer ssh', waitForSsh(cluster));
+  await waitFor('EC2 to start the instances', running);
+  await waitFor('the instances to boot and answer ssh', waitForSsh(cluster, allRun, askEc2));
 }
 
-/** A blocked port looks like a slow boot. So this names both early, and advises again when no boot explains it. */
-async function waitForSsh(cluster: Cluster): Promise<void> {
+/** A blocked port looks like a boot. So this advises only when no boot explains the wait. */
+async function waitForSsh(
+  cluster: Cluster,
+  allRun: () => boolean,
+  askEc2: () => Promise<void>,
+): Promise<void> {
   const startedAt = performance.now();
-  let nextAdviceMs = SSH_ADVICE_MS;
-  let complaint = '';
+  let hasAdvised = false;
+  let complaint = AGAIN;
   const allAnswer = async (): Promise<boolean> => {
     const { failures, othersAnswer } = await cluster.trySsh();
-    if (failures.length === 0) return true;
+    // `trySsh` skips an instance that the last list has missed.
+    if (failures.length === 0 && allRun()) return true;
+    await askEc2();
 
     const waitedMs = performance.now() - startedAt;
+    if (failures.length === 0 || waitedMs < BOOT_MS_MAX) return false;
     complaint = explainSsh(failures, othersAnswer, cluster.plan, waitedMs);
-    if (waitedMs >= nextAdviceMs) {
-      nextAdviceMs = waitedMs < BOOT_MS_MAX ? BOOT_MS_MAX : Infinity;
+    if (!hasAdvised)
       console.error(
         `${complaint}\nThis command waits up to ${SSH_MINUTES_MAX} minutes in all. Ctrl+C is safe.\n${STILL_COSTS}`,
       );
-    }
+    hasAdvised = true;
     return false;
   };
   await until(SSH_MINUTES_MAX, () => complaint, allAnswer);

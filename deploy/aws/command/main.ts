@@ -10,6 +10,7 @@ import { backup } from './backup.js';
 import { Cluster } from './cluster.js';
 import { down } from './down.js';
 import { Ec2, hasLaunched, type Selection } from './ec2.js';
+import { InstancesEnded } from './ended-instances.js';
 import { proxiesOf } from './plan.js';
 import type { UpOptions } from './planning.js';
 import { files, status } from './status.js';
@@ -98,7 +99,8 @@ try {
   if (!(error instanceof Failure || error instanceof WriteFailed)) throw error;
   console.error(error.message);
   // Without parsed arguments, it is not known which cluster the user means.
-  if (program.args.length > 0 && hasLaunched(program.opts<Selection>())) console.error(STILL_COSTS);
+  const mayCost = program.args.length > 0 && hasLaunched(program.opts<Selection>());
+  if (mayCost && !(error instanceof InstancesEnded)) console.error(STILL_COSTS);
   process.exitCode = 1;
 }
 

@@ -21,7 +21,8 @@ import { waitForArchive } from './backup.js';
 import type { Cluster } from './cluster.js';
 import type { Ec2 } from './ec2.js';
 import { buildRelease, describeInstallation, makeCertificates, matchHost } from './installation.js';
-import { launchHosts, startHosts } from './instances.js';
+import { InstancesEnded } from './ended-instances.js';
+import { launchHosts, refuseEnded, startHosts } from './instances.js';
 import {
   findLostNodes,
   isInstalled,
@@ -58,8 +59,7 @@ export async function up(ec2: Ec2, options: UpOptions): Promise<void> {
   const lost = missing.filter((host) => host.instanceId !== undefined);
   if (plan.hasServed) refuseIfReplaceIsNeeded(cluster, lost);
 
-  await launchHosts(cluster, missing);
-  await reconcileHosts(cluster);
+  await completeHosts(cluster, missing);
   await printNextSteps(cluster);
 }
 
@@ -90,8 +90,7 @@ export async function replace(cluster: Cluster, consent: Consent): Promise<void>
   // A missing login must show before a new instance costs money.
   else if (lost.length > 0) await requireRoot(cluster);
 
-  await launchHosts(cluster, missing);
-  await reconcileHosts(cluster);
+  await completeHosts(cluster, missing);
 }
 
 /** Whether a recovery must choose the node whose data stays. */
@@ -201,6 +200,20 @@ async function ensureRelease(cluster: Cluster): Promise<string> {
   cluster.plan.release ??= await buildRelease(cluster.folder);
   cluster.save();
   return cluster.plan.release;
+}
+
+/** Launches the missing hosts, and makes all hosts match the plan. */
+async function completeHosts(cluster: Cluster, missing: readonly Host[]): Promise<void> {
+  await launchHosts(cluster, missing);
+  try {
+    await reconcileHosts(cluster);
+  } catch (error) {
+    // If EC2 has ended an instance, the error is only a symptom. If EC2 does not answer, the error is all we know.
+    await refuseEnded(cluster, cluster.plan.hosts).catch((cause: unknown) => {
+      if (cause instanceof InstancesEnded) throw cause;
+    });
+    throw error;
+  }
 }
 
 /** Makes the hosts match the plan. All instances must run. An installed host keeps its release. */

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { REPOSITORY } from '#testing/fault-injection/repository.js';
 import type { Step } from '../course.js';
 import { must } from '../machine/commands.js';
-import { TOOLS, type Account } from './account.js';
+import { NO_DISK_KEY, NO_VOLUME, TOOLS, type Account } from './account.js';
+import { findAdvice } from './demonstration.js';
 import { blockedPort } from './ssh-steps.js';
 
 /** Interrupts `up` when it has launched the instances. Returns its output. */
@@ -112,6 +113,49 @@ const fullZone: Step<Account> = {
   },
 };
 
+const ended: Step<Account> = {
+  name: 'ended',
+  shows:
+    'if EC2 ends an instance at its launch, boot or start, up stops with the reason and the costs, and its advice works',
+  async run(account) {
+    const idOf = async (host: string) =>
+      (await account.list()).find(({ name }) => name === host)?.id ?? assert.fail(`no ${host}`);
+    await account.setRules({ bootsHosts: false, failingHosts: { cy: NO_VOLUME }, missedLists: 2 });
+    const atLaunch = await account.fails(
+      'up --yes --name trial',
+      /terminated cy .*VolumeLimitExceeded.*\n.*Quotas.*\nYou still pay for ada, bob, proxy and client\./,
+    );
+
+    await account.setRules({ bootsHosts: false });
+    const again = account.type(findAdvice(atLaunch, 'To continue when'));
+    // No host boots in this step, so the command waits for those that it has already.
+    await again.shows(/Waiting for the instances to boot and answer ssh/);
+    await account.aws(`ec2 terminate-instances --instance-ids ${await idOf('bob')}`);
+    assert.equal(await again.ended(), 1);
+    assert.match(again.text, /terminated bob .*UserInitiatedShutdown/);
+
+    await account.aws(`ec2 stop-instances --instance-ids ${await idOf('ada')}`);
+    await account.setRules({ bootsHosts: false, failingHosts: { ada: NO_DISK_KEY } });
+    const atStart = await account.fails(
+      'up --name trial',
+      /stopped ada .*InvalidKMSKey.*\n.*KMS key.*\nYou still pay for ada, proxy and client\./,
+    );
+    await account.type(`${findAdvice(atStart, 'To remove')} --yes`).succeeded();
+    await expectEmpty(account);
+
+    const names = ['ada', 'bob', 'cy', 'proxy', 'client'];
+    const failingHosts = Object.fromEntries(names.map((name) => [name, NO_DISK_KEY]));
+    await account.setRules({ failingHosts });
+    assert.doesNotMatch(
+      await account.fails('up --yes', /costs nothing now/),
+      /still (?:pay|costs)/,
+    );
+    await account.succeeds('down --yes');
+    await account.setRules({});
+    return this.shows;
+  },
+};
+
 const otherRegion: Step<Account> = {
   name: 'other-region',
   shows: 'the region is remembered, and the printed down removes the cluster',
@@ -188,6 +232,7 @@ export const ACCOUNT_STEPS = [
   foreignStack,
   freePlan,
   fullZone,
+  ended,
   otherRegion,
   stack,
   blockedPort,

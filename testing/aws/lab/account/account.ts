@@ -41,6 +41,10 @@ export interface Rules {
   readonly plan: 'FREE' | 'PAID';
   /** The zone in which each launch fails. */
   readonly fullZone: string | null;
+  /** EC2 accepts a launch or a start of the hosts with these names, and then ends or stops them with this reason. */
+  readonly failingHosts: Readonly<Record<string, string>>;
+  /** How many answers to `describe-instances` miss a new instance. */
+  readonly missedLists: number;
   /** What checkip.amazonaws.com answers. */
   readonly ownAddress: string;
   readonly bootsHosts: boolean;
@@ -54,11 +58,18 @@ const USUAL_RULES: Rules = {
   quota: 32,
   plan: 'PAID',
   fullZone: null,
+  failingHosts: {},
+  missedLists: 0,
   ownAddress: '198.51.100.7',
   bootsHosts: true,
   bootMs: 0,
   terminationMs: 0,
 };
+
+/** Two values of `StateReason`, for `failingHosts`. */
+export const NO_DISK_KEY =
+  'Client.InvalidKMSKey.InvalidState: The KMS key provided is in an incorrect state';
+export const NO_VOLUME = 'Client.VolumeLimitExceeded: Volume limit exceeded';
 
 /** An instance of moto that is not terminated. */
 export interface Listed {
@@ -136,11 +147,12 @@ export class Account {
     return this.start(words, variables).succeeded();
   }
 
-  /** Like `start`, but waits for the status 1, with this message. */
-  async fails(words: string, message: RegExp, variables = ''): Promise<void> {
+  /** Like `start`, but waits for the status 1, with this message. Returns the output. */
+  async fails(words: string, message: RegExp, variables = ''): Promise<string> {
     const terminal = this.start(words, variables);
     assert.equal(await terminal.ended(), 1, `${words}:\n${terminal.text}`);
     assert.match(terminal.text, message);
+    return terminal.text;
   }
 
   /** Runs the `aws` command, and returns its answer as text. */

@@ -43,3 +43,8 @@ export function expectWaitingWrite(text: string, write: RegExp): string {
   );
   return `a write waits ${waitedMs} ms for ${winner}`;
 }
+
+/** Returns the command that `text` advises in its line with this beginning. */
+export function findAdvice(text: string, beginning: 'To continue when' | 'To remove'): string {
+  return new RegExp(`^${beginning}.*run: (.+)`, 'm').exec(text)?.[1] ?? assert.fail(text);
+}

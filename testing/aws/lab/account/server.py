@@ -1,7 +1,7 @@
 """Serves moto, with the rules of an account that it lacks. They are our reading of AWS's documents, and prove nothing about AWS.
 
 Usage: server.py ADDRESS PORT. account.ts uses three more paths:
-  /lab/rules      sets the quota of vCPUs, the plan and the full zone
+  /lab/rules      sets the `Rules` of account.ts
   /lab/instances  lists the instances
   /lab/ended      reports that a host is gone; until then, its instance is shutting down
 """
@@ -14,11 +14,12 @@ import warnings
 
 from moto.cloudformation.models import cloudformation_backends
 from moto.core import DEFAULT_ACCOUNT_ID as ACCOUNT
+from moto.core.utils import utcnow
 from moto.ec2 import ec2_backends
 from moto.ec2.exceptions import EC2ClientError
 from moto.ec2.models import elastic_network_interfaces
 from moto.ec2.models.instance_types import INSTANCE_TYPES
-from moto.ec2.models.instances import Instance
+from moto.ec2.models.instances import Instance, StateReason
 from moto.ec2.responses.instances import InstanceResponse
 from moto.server import DomainDispatcherApplication, create_backend_app
 from moto.servicequotas.models import ServiceQuotasBackend
@@ -32,8 +33,11 @@ FREE_TYPES = ["t3.micro", "t3.small"]
 
 rules = {}
 without_shutdown = set()
+# For each new instance, how many more lists miss it.
+unlisted = {}
 moto = DomainDispatcherApplication(create_backend_app)
 run_instances, terminate_instances, terminate = InstanceResponse.run_instances, InstanceResponse.terminate_instances, Instance.terminate
+describe_instances, start = InstanceResponse.describe_instances, Instance.start
 
 
 def alive(regions=REGIONS):
@@ -54,7 +58,33 @@ def checked_run_instances(call):
         raise EC2ClientError("InvalidIPAddress.InUse", "The address is in use.")
     if call.ec2_backend.get_subnet(call._get_param("SubnetId")).availability_zone == rules["fullZone"]:
         raise EC2ClientError("InsufficientInstanceCapacity", "Insufficient capacity.")
-    return run_instances(call)
+    answer = run_instances(call)
+    [instance] = [each for each in alive([call.region]) if each not in others]
+    unlisted[instance.id] = rules["missedLists"]
+    fail_if_ruled(instance, end_termination)
+    return answer
+
+
+def checked_start(instance):
+    before = start(instance)
+    instance.launch_time = utcnow()
+    fail_if_ruled(instance, Instance.stop)
+    return before
+
+
+def fail_if_ruled(instance, end):
+    reason = rules["failingHosts"].get(describe(instance)["name"])
+    if reason is not None:
+        end(instance)
+        instance.state_reason = StateReason(reason, reason.split(":")[0])
+
+
+def lagging_describe_instances(call):
+    answer = describe_instances(call)
+    answer.result["Reservations"] = [each for each in answer.result["Reservations"] if unlisted.get(each.instances[0].id, 0) <= 0]
+    for each in unlisted:
+        unlisted[each] -= 1
+    return answer
 
 
 def noted_terminate_instances(call):
@@ -67,6 +97,7 @@ def begin_termination(instance):
     before = copy.copy(instance._state)
     if before.name != "terminated":
         instance._state.name, instance._state.code = "shutting-down", 32
+        instance.state_reason = StateReason("Client.UserInitiatedShutdown: User initiated shutdown", "Client.UserInitiatedShutdown")
     return before
 
 
@@ -113,6 +144,8 @@ elastic_network_interfaces.random_public_ip = lambda: f"203.0.113.{next(numbers)
 ServiceQuotasBackend.get_service_quota = lambda *_, **__: {"Value": rules["quota"]}
 InstanceResponse.run_instances = checked_run_instances
 InstanceResponse.terminate_instances = noted_terminate_instances
+InstanceResponse.describe_instances = lagging_describe_instances
+Instance.start = checked_start
 Instance.terminate = begin_termination
 Instance.cpu_options = property(lambda instance: {"CoreCount": vcpus(instance.instance_type), "ThreadsPerCore": 1})
 

@@ -25,7 +25,7 @@ export const blockedPort: Step<Account> = {
     await up.shows(/Waiting for the instances to boot/);
     const launchedAt = performance.now();
     await up.shows(
-      /connect to host .* port 22[^]*instance boots[^]*blocks port 22.*CloudShell[^]*Ctrl\+C is safe[^]*costs money/,
+      /connect to host .* port 22[^]*blocks port 22.*CloudShell[^]*Ctrl\+C is safe[^]*costs money/,
     );
     const seconds = Math.round((performance.now() - launchedAt) / 1_000);
     up.interrupt();

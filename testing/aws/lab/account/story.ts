@@ -9,9 +9,9 @@ import { Pages } from '../five-hosts/pages.js';
 import { startS3Server } from '../machine/s3-server.js';
 import { GATEWAY } from '../machine/site.js';
 import { until } from '../machine/until.js';
-import type { Account } from './account.js';
+import { NO_DISK_KEY, NO_VOLUME, type Account } from './account.js';
 import { unreachable } from './ssh-steps.js';
-import { expectDemonstration, expectWaitingWrite } from './demonstration.js';
+import { expectDemonstration, expectWaitingWrite, findAdvice } from './demonstration.js';
 
 const SERVERS = ['ada', 'bob', 'cy', 'proxy', 'proxy2'];
 const ARCHIVE = 's3://my-bucket/relevo';
@@ -106,14 +106,19 @@ const firstTry: Step<Account> = {
   shows:
     'the commands of the README show what they promise, in a slow cloud, on the free plan with room for only four instances',
   async run(account) {
-    await account.setRules({ plan: 'FREE', quota: 8, bootMs: 45_000, terminationMs: 25_000 });
+    await account.setRules({
+      plan: 'FREE',
+      quota: 8,
+      bootMs: 45_000,
+      terminationMs: 25_000,
+      missedLists: 2,
+    });
     const pages = new Pages();
     const terminal = account.type(pages.take('command'));
     await terminal.shows(/no client[^]*Launch them\?/);
     terminal.answer('y');
     const [boot] = await terminal.shows(/Waiting for the instances to boot[^]*?Installed /);
-    assert.match(boot, /ssh does not reach .*\n.*\nThat is normal while an instance boots/);
-    assert.doesNotMatch(boot, /terminate/);
+    assert.match(boot, /^(?:Waiting for .*\n)+Installed $/);
     await terminal.shows(/EC2 needs time to end an instance.*\nWaiting for a new leader/);
     await terminal.shows(/its instances \(3\) and their data\?/);
     terminal.answer('y');
@@ -142,16 +147,20 @@ const bucket: Step<Account> = {
 const up: Step<Account> = {
   name: 'up',
   shows:
-    'up with two proxies and an archive is interrupted, and a plain up finishes it; the dashboard answers',
+    'up with two proxies and an archive loses an instance and is interrupted, and a plain up finishes it; the dashboard answers',
   async run(account) {
+    await account.setRules({ failingHosts: { bob: NO_VOLUME } });
     const first = account.start(
       `up --proxies 2 --app-group app --archive ${ARCHIVE} --archive-env ~/archive.env`,
     );
     await first.shows(/USD an hour[^]*Launch them\?/);
     first.answer('y');
-    await first.shows(/Installed /);
-    first.interrupt();
-    await first.ended();
+    assert.equal(await first.ended(), 1, first.text);
+    await account.setRules({});
+    const second = account.type(findAdvice(first.text, 'To continue when'));
+    await second.shows(/Launched bob[^]*Installed /);
+    second.interrupt();
+    await second.ended();
     const printed = await account.succeeds('up');
     assert.doesNotMatch(printed, /Launched/);
     assert.match(printed, /set greeting hello: OK[^]*The archive .* works/);
@@ -328,10 +337,13 @@ const upgrade: Step<Account> = {
 const replace: Step<Account> = {
   name: 'replace',
   shows:
-    "a node and the archiver's host are lost; the new ones get the release, the settings and the archive",
+    "a node and the archiver's host are lost; EC2 ends a new one; the next get the release, the settings and the archive",
   async run(account) {
     await lose(account, 'cy', 'proxy');
-    await account.succeeds('replace', LOGIN);
+    await account.setRules({ failingHosts: { cy: NO_DISK_KEY } });
+    const failure = await account.fails('replace', /terminated cy .*InvalidKMSKey/, LOGIN);
+    await account.setRules({});
+    await onLaptop(account, `${LOGIN} ${findAdvice(failure, 'To continue when')}`);
     await expectUpgraded(account);
     await account.succeeds('status');
     return expectArchived(account);

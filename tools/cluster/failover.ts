@@ -4,6 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { FAILOVER_PROBE_KEY } from '#core/api/reserved.js';
+import { describeQueueWait, type QueueWait } from '#core/events/queue-wait.js';
 import { findLeader, type ClusterResponse } from '#services/client/cli/index.js';
 import { hasCode, RelevoError, type RelevoClient } from '#services/client/index.js';
 import type { Cluster } from './cluster.js';
@@ -12,7 +13,7 @@ import { ClusterError } from './error.js';
 import { LogReader } from './log-reader.js';
 import { describeObstacles, findMajority, namesIn, type Cut } from './majority.js';
 import type { ClusterProcess } from './process.js';
-import { describeQueueWait, findQueueWait, type QueueWait } from './queue-wait.js';
+import { findQueueWait } from './queue-wait.js';
 
 const POLL_MS = 3;
 

@@ -4,14 +4,8 @@
  */
 import { FAILOVER_PROBE_KEY } from '#core/api/reserved.js';
 import { formatKey } from '#core/events/key-text.js';
+import type { QueueWait } from '#core/events/queue-wait.js';
 import type { LogLine } from './log-reader.js';
-
-export type QueueWait =
-  /** `waitedMs` is the time from the arrival at the proxy until the proxy sent the write to the new leader. */
-  | { readonly kind: 'held' | 'retried'; readonly waitedMs: number }
-  | { readonly kind: 'no-wait' }
-  /** The proxy gave up, so no single line has the whole wait. */
-  | { readonly kind: 'sent-again' };
 
 const ANSWERED = ['request-served', 'request-slow', 'request-held', 'request-retried'];
 const FAILED = ['request-not-done', 'request-unknown'];
@@ -34,17 +28,4 @@ export function findQueueWait(lines: readonly LogLine[], leader: string): QueueW
 /** A client's first write must open a session, and then that request waits. With logins, no key is logged. */
 function isPartOfWrite({ fields: { operation, key = LOGGED_KEY } }: LogLine): boolean {
   return operation === 'open-session' || (operation === 'delete' && key === LOGGED_KEY);
-}
-
-export function describeQueueWait(wait: QueueWait, leader: string): string {
-  switch (wait.kind) {
-    case 'held':
-      return `that write waited ${wait.waitedMs} ms in the proxy's queue, and then went to ${leader}`;
-    case 'retried':
-      return `that write waited ${wait.waitedMs} ms in the proxy, which then retried it at ${leader}`;
-    case 'no-wait':
-      return "that write did not have to wait in the proxy's queue";
-    case 'sent-again':
-      return 'that write waited in the proxy until QUEUE_TIMEOUT, and was sent again';
-  }
 }

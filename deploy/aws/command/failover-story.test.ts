@@ -55,8 +55,9 @@ test('a crash is told in the order of its causes, without repetitions and other 
     '  proxy  cy leads in term 3, and gets the writes',
     '  proxy  releases 1 request after 20 ms',
     '  proxy  put k → cy (leader) · 25 ms · waited 20 ms in the queue',
-    'The last line is a write that waited for the election. The proxy kept it in its queue.',
-    'After 20 ms, the proxy sent it to cy. The client saw no error, only an OK after 25 ms.',
+    'The last line is a write during the failover:',
+    "that write waited 20 ms in the proxy's queue, and then went to cy.",
+    'The client saw no error, only an OK after 25 ms.',
   ]);
 });
 
@@ -77,7 +78,20 @@ test('it follows a write to the new leader through one proxy, without a late sym
     '  proxy2 cy leads in term 3, and gets the writes',
     '  proxy2 takes 1 request back from ada: another node gets the writes now',
     '  proxy2 put k → cy (leader) · 25 ms · attempt 2, sent after 20 ms',
-    expect.stringContaining('Its first attempt did not succeed'),
+    'The last line is a write during the failover:',
+    'that write waited 20 ms in the proxy, which then retried it at cy.',
+  ]);
+});
+
+test("of several writes that have waited, it tells the probe's, also after a handover", () => {
+  const own = phrase('request-held', { ...put, key: 'probe/0123abcd/1', waitedMs: 7 });
+  const events = [
+    ...of('cy', campaigns(3, transfer), wins),
+    ...of('proxy', known, phrase('request-held', put), own),
+  ];
+  expect(tellFailover('ada', events, NAMES)?.slice(-3, -1)).toEqual([
+    "The last line is the probe's write during the failover:",
+    "that write waited 7 ms in the proxy's queue, and then went to cy.",
   ]);
 });
 

@@ -1,5 +1,6 @@
 /** Tells a change of the leader in about ten lines, from the events of the nodes and the proxies. */
 import { named, toEnglish, type Code, type Names, type Phrase } from '#core/events/phrase.js';
+import { describeQueueWait } from '#core/events/queue-wait.js';
 import { COMMAND } from './terminal.js';
 
 /** An event of a node or a proxy, with the name of its host. */
@@ -22,9 +23,10 @@ export function tellFailover(
   names: Names,
 ): string[] | null {
   const nodeOf = (event: HostEvent) => names.get(Number(valueOf(event, 'node')));
-  const write = events
+  const writes = events
     .filter(is('request-held', 'request-retried'))
-    .find((event) => valueOf(event, 'operation') === 'put' && nodeOf(event) !== oldLeader);
+    .filter((event) => valueOf(event, 'operation') === 'put' && nodeOf(event) !== oldLeader);
+  const write = writes.find(isOfProbe) ?? writes[0];
   const wins = events.filter(is('election-won')).filter(({ host }) => host !== oldLeader);
   const won = wins.find(({ host }) => write && host === nodeOf(write)) ?? wins[0];
   if (won === undefined) return null;
@@ -98,15 +100,17 @@ function followProxy(
 }
 
 function explainWrite(write: HostEvent, newLeader: string): string[] {
-  const reason = is('request-retried')(write)
-    ? 'Its first attempt did not succeed, so the proxy kept it.'
-    : 'The proxy kept it in its queue.';
+  const kind = is('request-retried')(write) ? 'retried' : 'held';
+  const waitedMs = Number(valueOf(write, 'waitedMs'));
   return [
-    `The last line is a write that waited for the election. ${reason}`,
-    `After ${valueOf(write, 'waitedMs')} ms, the proxy sent it to ${newLeader}. ` +
-      `The client saw no error, only an OK after ${valueOf(write, 'ms')} ms.`,
+    `The last line is ${isOfProbe(write) ? "the probe's" : 'a'} write during the failover:`,
+    `${describeQueueWait({ kind, waitedMs }, newLeader)}.`,
+    `The client saw no error, only an OK after ${valueOf(write, 'ms')} ms.`,
   ];
 }
+
+/** If the cluster has users, the events have no keys, and so do not tell whose write it was. */
+const isOfProbe = (write: HostEvent) => String(valueOf(write, 'key')).startsWith('probe/');
 
 const parameter = ({ phrase }: HostEvent, name: string) =>
   phrase.parameters.find((each) => each.name === name);

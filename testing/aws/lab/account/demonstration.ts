@@ -33,7 +33,7 @@ export function expectWaitingWrite(text: string, write: RegExp): string {
     `${winner} +leads in term \\d+ by`,
     `${winner} leads in term \\d+, and gets the writes`,
     `${write.source} → ${winner} \\(leader\\)`,
-    `After (\\d+) ms, the proxy sent it to ${winner}`,
+    `that write waited (\\d+) ms in the proxy.* ${winner}\\.`,
     'OK: no write failed, was lost',
   ];
   const [, waitedMs] = new RegExp(steps.join('[^]*')).exec(text) ?? assert.fail(text);

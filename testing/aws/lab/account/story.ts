@@ -258,7 +258,11 @@ const terminateLeader: Step<Account> = {
     await account.setRules({ quota: 12 });
     assert.match(await account.succeeds('replace', LOGIN), /is a voter again/);
     await account.setRules({});
-    assert.match(await account.succeeds('terminate-leader --orderly', LOGIN), /handed over/);
+    // A handover can fit between two writes.
+    assert.match(
+      await account.succeeds('terminate-leader --orderly', LOGIN),
+      /handed over[^]*(?:that write waited \d+ ms in the proxy|no write that had to wait)/,
+    );
     await account.succeeds('replace', LOGIN);
     return /longest pause.*/.exec(crash)?.[0].replaceAll(/ +/g, ' ') ?? assert.fail(crash);
   },

@@ -40,6 +40,9 @@ export async function startHosts(cluster: Cluster): Promise<Host[]> {
 export async function launchHosts(cluster: Cluster, hosts: readonly Host[]): Promise<void> {
   const { ec2, plan } = cluster;
   for (const host of hosts) {
+    // If EC2 ends an instance at its launch, the next host may get its address. Nothing is installed with it by then.
+    if (plan.hosts.some((other) => other !== host && other.address === host.address))
+      delete host.address;
     const token = `${plan.id}-${host.name}-${host.instanceId ?? 'first'}`;
     const { id, address } = await ec2.launch({ ...host, type: plan.type, token });
     host.instanceId = id;

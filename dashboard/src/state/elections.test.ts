@@ -1,5 +1,5 @@
-import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.js';
-import { voteRepliesAt, statusAt } from './elections.js';
+import type { ClusterStatus, FeedLine, ProxyStatus } from '#proto/generated/relevo/v1/status.js';
+import { findCurrentHold, voteRepliesAt, statusAt } from './elections.js';
 
 const [ADA, BOB, CY] = [1, 2, 3];
 
@@ -79,4 +79,13 @@ test('the newest answer of each voter to a candidate is shown for a while', () =
   expect(voteRepliesAt(lines, 130, 50)).toEqual([lines[2]]);
   expect(voteRepliesAt(lines, 145, 50)).toEqual([lines[4]]);
   expect(voteRepliesAt(lines, 500, 50)).toEqual([]);
+});
+
+test('a hold of the proxy is shown only until an election in which nothing waited', () => {
+  const lastFailover = { agoMs: 1_000, electionMs: 50, detectionMs: 100 };
+  const holdOf = (agoMs: number, others: object = { lastFailover }) =>
+    findCurrentHold({ lastHold: { agoMs }, ...others } as ProxyStatus);
+  expect(holdOf(990)).toEqual({ agoMs: 990 });
+  expect(holdOf(60_000)).toBeUndefined();
+  expect(holdOf(60_000, {})).toEqual({ agoMs: 60_000 });
 });

@@ -8,6 +8,7 @@ import type {
   FeedLine,
   MemberStatus,
   NodeStatus,
+  ProxyStatus,
 } from '#proto/generated/relevo/v1/status.js';
 import { isSimulated, REPORT_AGE_MS_MAX } from './consistent-view.js';
 import { knowsLaterRole } from './report-order.js';
@@ -18,6 +19,13 @@ export const HEALTH_LAG_MS = 500;
 /** When the old leader failed, in ms on the source's clock. `atMs` is the time of the status that reports it. */
 export const failedAtMs = ({ agoMs, detectionMs, electionMs }: Failover, atMs: number): number =>
   atMs - agoMs - electionMs - detectionMs;
+
+/** The last time that the proxy held requests, unless it belongs to an election before the last one. */
+export function findCurrentHold({ lastHold, lastFailover }: ProxyStatus): ProxyStatus['lastHold'] {
+  if (lastHold === undefined || lastFailover === undefined) return lastHold;
+  const { agoMs, electionMs, detectionMs } = lastFailover;
+  return lastHold.agoMs <= agoMs + electionMs + detectionMs ? lastHold : undefined;
+}
 
 export const isElectionLine = ({ role, vote }: FeedLine): boolean =>
   role !== undefined || vote !== undefined;

@@ -7,7 +7,7 @@ import type { ActionAnswer, CallStatus } from '../../sources/source.js';
 import { counted, language, t, type Text } from '../../texts/translations.js';
 import { formatMs } from '../formats.js';
 import { findLeader, isSimulated } from '../../state/consistent-view.js';
-import { failedAtMs, HEALTH_LAG_MS } from '../../state/elections.js';
+import { findCurrentHold, HEALTH_LAG_MS } from '../../state/elections.js';
 import type { Step } from '../../state/replay-scenes.js';
 
 const CAUSES: Readonly<Record<string, Text>> = {
@@ -69,8 +69,9 @@ const tellCause = ({ cause, from }: Failover, nameOf: (node: number) => string):
 
 /** The last failover, and then the present. */
 export function tellStory(status: ClusterStatus, nameOf: (node: number) => string): Sentence[] {
-  const { members, proxies, atMs } = status;
-  const { lastFailover: failover, lastHold: hold, queued = 0 } = proxies[0] ?? {};
+  const { members, proxies } = status;
+  const { lastFailover: failover, queued = 0 } = proxies[0] ?? {};
+  const hold = proxies[0] && findCurrentHold(proxies[0]);
   const voters = members.filter((each) => each.status?.role !== 'learner');
   const sizes = { majority: Math.floor(voters.length / 2) + 1, all: voters.length };
   const up = voters.filter(({ state }) => state === 'up').length;
@@ -111,8 +112,7 @@ export function tellStory(status: ClusterStatus, nameOf: (node: number) => strin
     );
     if (electionMs > OUTAGE_MS) {
       say('bad', t('Until then, there was no majority. Requests that could not wait failed.'));
-    } else if (hold !== undefined && atMs - hold.agoMs >= failedAtMs(failover, atMs)) {
-      // An older hold belongs to an earlier election.
+    } else if (hold !== undefined) {
       const requests = counted(hold.requests, 'requests');
       say('warning', t('Meanwhile, the proxy held {requests} for the new leader.', { requests }));
     }

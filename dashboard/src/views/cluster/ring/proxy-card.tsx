@@ -7,6 +7,7 @@
  * routes and the length of the queue.
  */
 import type { ProxyStatus, RouteStatus } from '#proto/generated/relevo/v1/status.js';
+import { findCurrentHold } from '#dashboard/src/state/elections.js';
 import { frame, nodeName, timeline } from '#dashboard/src/state/store.js';
 import { counted, formatNumber, t, type Text } from '#dashboard/src/texts/translations.js';
 import { formatMs } from '../../formats.js';
@@ -205,8 +206,9 @@ function Row({ name, health: [health, severity], traffic, top }: RowProps) {
 }
 
 /** A filled slot is a request that waits now. An election is too short for the eye, so the last hold stays visible. */
-function Queue({ proxy: { up, queued, lastHold }, top }: { proxy: ProxyStatus; top: number }) {
-  const hold = queued === 0 ? lastHold : undefined;
+function Queue({ proxy, top }: { proxy: ProxyStatus; top: number }) {
+  const { up, queued } = proxy;
+  const hold = queued === 0 ? findCurrentHold(proxy) : undefined;
   const outlined = hold !== undefined && hold.agoMs < OUTLINE_MS ? hold.requests : 0;
   const freeClass = (slot: number): string => (slot < outlined ? 'held' : '');
   return (

@@ -20,10 +20,10 @@ describe('the report', () => {
   test('is in order of time, for any order of the events', () => {
     expect(describeEnd(REPORT)).toBe(
       'ada killed (SIGKILL, pid 4121) · leader gone 3 ms · bob elected 62 ms, term 2 · ' +
-        'first write acknowledged 64 ms',
+        'test write acknowledged 64 ms',
     );
     expect(describeEnd({ ...REPORT, stopSignal: 'SIGTERM', exitedMs: 63.4 })).toMatch(
-      /^ada stopped .* bob elected 62 ms, term 2 · leader gone 63 ms · first write/,
+      /^ada stopped .* bob elected 62 ms, term 2 · leader gone 63 ms · test write/,
     );
   });
 

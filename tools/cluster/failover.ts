@@ -149,7 +149,7 @@ export function describeEnd(report: EndReport): string {
     const { leader, term, electedMs, firstWriteMs } = outcome;
     events.push([electedMs, `${leader} elected ${formatMs(electedMs)}, term ${term}`]);
     if (firstWriteMs !== null)
-      events.push([firstWriteMs, `first write acknowledged ${formatMs(firstWriteMs)}`]);
+      events.push([firstWriteMs, `test write acknowledged ${formatMs(firstWriteMs)}`]);
   }
 
   const parts = events.sort(([a], [b]) => a - b).map(([, text]) => text);

@@ -20,7 +20,7 @@ describe('the report', () => {
         wasLeader: true,
         outcome: { kind: 'takeover' },
       });
-      expect(describeEnd(report)).toMatch(/ elected .* first write acknowledged/);
+      expect(describeEnd(report)).toMatch(/ elected .* test write acknowledged/);
       expect(describeEnd(report)).toMatch(/\nthat write .*in the proxy/);
       const takeover = report.outcome.kind === 'takeover' ? report.outcome : null;
       expect(takeover?.leader).not.toBe(leader);

@@ -1,5 +1,5 @@
 /**
- * Files of a real etcd are read in core/kv/etcd-snapshot. `npm run proof -- etcd-move` lets etcd
+ * Files of a real etcd are read in core/kv/etcd-snapshot. `npm run test:long -- etcd-move` lets etcd
  * check the written ones.
  */
 import fc from 'fast-check';

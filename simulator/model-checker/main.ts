@@ -1,4 +1,6 @@
-/** `npm run proof -- model-check`: searches small worlds completely, and prints a counter-example if there is one. */
+/**
+ * `npm run test:long -- model-check`: searches small worlds completely, and prints a counter-example if there is one.
+ */
 import { boundText } from './bound.js';
 import type { Options } from './cli/options.js';
 import { optionsOf, USAGE } from './cli/options.js';

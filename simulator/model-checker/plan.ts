@@ -1,4 +1,4 @@
-/** The worlds that `npm run proof` searches, and larger ones for nightly runs. Each is searched completely. */
+/** The worlds that `npm run test:long` searches, and larger ones for nightly runs. Each is searched completely. */
 import type { Bound } from './bound.js';
 import { BLANK } from './bound.js';
 

@@ -104,7 +104,7 @@ describe('a search', () => {
   });
 });
 
-/** `npm run proof -- model-check` searches larger worlds. */
+/** `npm run test:long -- model-check` searches larger worlds. */
 test.each([
   ['a write and a crash', boundOf({ entries: 1, crashes: 1, messages: 4 })],
   ['two candidates in two terms', boundOf({ terms: 2, timeouts: 2, messages: 3 })],

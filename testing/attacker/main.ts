@@ -1,7 +1,7 @@
 /**
- * `npm run proof -- attack`: attacks every way into real processes, while a polite user works. It checks the promise in
- * docs/decisions.md#admission after each *cell*, which is one tactic against one target. The targets come from the
- * `.proto` files and the table of methods, so a new method is attacked without a change here.
+ * `npm run test:long -- attack`: attacks every way into real processes, while a polite user works. It checks the
+ * promise in docs/decisions.md#admission after each *cell*, which is one tactic against one target. The targets come
+ * from the `.proto` files and the table of methods, so a new method is attacked without a change here.
  */
 import { randomInt } from 'node:crypto';
 import { join, resolve } from 'node:path';
@@ -99,7 +99,7 @@ async function main(options: Options): Promise<number> {
   if (report.violations.size === 0) return 0;
   const words = process.argv.slice(2).map((word) => (/^[\w./-]+$/.test(word) ? word : `'${word}'`));
   if (options.seed === undefined) words.push('--seed', String(seed));
-  console.log(`to repeat it: npm run proof -- attack ${words.join(' ')}`);
+  console.log(`to repeat it: npm run test:long -- attack ${words.join(' ')}`);
   return 1;
 }
 

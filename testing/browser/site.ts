@@ -21,7 +21,7 @@ export interface Site {
 }
 
 /**
- * A test that only `npm run proof` runs. Each open page costs seconds, so CI has time for one or two
+ * A test that only `npm run test:long` runs. Each open page costs seconds, so CI has time for one or two
  * tests of each topic.
  */
 export function fullSizeTest(title: string, body: () => Promise<void>, timeoutMs = 300_000): void {

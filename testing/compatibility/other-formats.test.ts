@@ -1,6 +1,6 @@
 /**
  * Each reader names a file of another release as such, and changes nothing.
- * `storage-proof flips` tests the opposite case.
+ * `storage-check flips` tests the opposite case.
  */
 import {
   cpSync,

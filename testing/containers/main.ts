@@ -29,7 +29,7 @@ const FAULTS = [
   ['docker compose pause cy', 'docker compose unpause cy'],
 ] as const;
 
-const { arm } = new Command('npm run proof -- containers')
+const { arm } = new Command('npm run test:long -- containers')
   .option('--arm', 'run the node cy on Arm, and ada on x86', false)
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
   .parse()
@@ -51,8 +51,8 @@ const shell = {
   timeout: COMMAND_MS_MAX,
   env: {
     ...process.env,
-    // This name keeps the proof away from the volumes of the user's own cluster.
-    COMPOSE_PROJECT_NAME: 'relevo-proof',
+    // This name keeps the test away from the volumes of the user's own cluster.
+    COMPOSE_PROJECT_NAME: 'relevo-test',
     COMPOSE_FILE: composeFiles.map((file) => join(REPOSITORY, file)).join(delimiter),
   },
 };
@@ -85,11 +85,11 @@ console.log(
     `equal data${arm ? ' on x86 and Arm' : ''} after ${FAULTS.length} failovers, a restart and a restore`,
 );
 
-/** Returns why this machine cannot run the proof, or null. */
+/** Returns why this machine cannot run the test, or null. */
 async function findObstacle(): Promise<string | null> {
   const works = (line: string): boolean => spawnSync(line, { shell: true }).status === 0;
   if (!works('docker info'))
-    return 'no Docker engine answers. Start Docker, or try a private engine: npm run proof -- --only containers arm';
+    return 'no Docker engine answers. Start Docker, or try a private engine: npm run test:long -- --only containers arm';
   if (!works('docker compose version') || !works('docker buildx version'))
     return 'Docker needs its plugins compose and buildx';
   for (const port of [2379, 8080])
@@ -160,7 +160,7 @@ function waitForSuccess(description: string, words: string): Promise<void> {
 
 async function writeDuringFaults(): Promise<LoadRecord> {
   const client = await Relevo.connect(ENDPOINT);
-  const load = new Load({ clients: [client], callers: 4, writesPerSecond: 10, prefix: 'proof/' });
+  const load = new Load({ clients: [client], callers: 4, writesPerSecond: 10, prefix: 'load/' });
   const waitForWrites = (): Promise<void> => {
     const wanted = load.record.writesAcknowledged + WRITES_PER_STEP;
     return until('writes succeed', () => load.record.writesAcknowledged >= wanted, WAIT_MS_MAX);

@@ -1,4 +1,4 @@
-# Added to compose.yaml: the proof compares snapshots, and does not wait minutes for them.
+# Added to compose.yaml: the test compares snapshots, and does not wait minutes for them.
 services:
   ada: &node
     environment: { QUIET_SNAPSHOT: 2s }

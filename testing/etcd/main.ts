@@ -1,5 +1,5 @@
 /**
- * `npm run proof -- etcd-check`: random programs of etcd's API, on a real etcd and on Relevo.
+ * `npm run test:long -- etcd-check`: random programs of etcd's API, on a real etcd and on Relevo.
  * Ends with exit status 1 if an answer differs, and with 77 if there is no etcd.
  */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
@@ -19,7 +19,7 @@ import { Server } from './system.js';
 /** Data in memory, because neither system needs to survive a power failure here. */
 const ROOT = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
 
-/** `npm run proof -- etcd-clients` builds the newest release. That of Debian is older. */
+/** `npm run test:long -- etcd-clients` builds the newest release. That of Debian is older. */
 const BUILT = join(REPOSITORY, 'results', 'etcd-clients', 'go', 'bin', 'etcd');
 
 /**
@@ -59,7 +59,7 @@ async function main(options: Options): Promise<number> {
   const version = EtcdMember.version(options.etcd);
   if (version === null) {
     console.error(
-      `NOT RUN: there is no etcd at ${options.etcd} (npm run proof -- etcd-clients --only go, or apt-get install etcd-server).`,
+      `NOT RUN: there is no etcd at ${options.etcd} (npm run test:long -- etcd-clients --only go, or apt-get install etcd-server).`,
     );
     return 77;
   }

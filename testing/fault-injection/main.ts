@@ -1,5 +1,5 @@
 /**
- * `npm run proof -- faults CASE`: runs one row of `cases.ts`. Exit status 0: passed; 1: failed; 77:
+ * `npm run test:long -- faults CASE`: runs one row of `cases.ts`. Exit status 0: passed; 1: failed; 77:
  * this machine can't run it.
  */
 import process from 'node:process';
@@ -65,7 +65,7 @@ async function main(name: string, row: Row): Promise<number> {
     }
     if (needsNamespaces(needs)) return runInside();
   }
-  const replay = `npm run proof -- faults ${process.argv.slice(2).join(' ')}`;
+  const replay = `npm run test:long -- faults ${process.argv.slice(2).join(' ')}`;
   return (await runCase(name, row, replay)) ? 0 : 1;
 }
 

@@ -1,6 +1,6 @@
 /**
  * Rules 19, 20, 32: checks the states that a power cut may leave. Each script runs in one order of the lanes.
- * `npm run proof -- storage-proof states` adds other orders and random histories, and testing/planted-bugs/ shows that
+ * `npm run test:long -- storage-check states` adds other orders and random histories, and testing/planted-bugs/ shows that
  * wrong rules are found.
  */
 import { IS_FULL_SIZE } from '../jest/size.js';

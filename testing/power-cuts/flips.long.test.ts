@@ -1,4 +1,4 @@
-/** Each byte gets two wrong values here. `npm run proof -- storage-proof flips` flips every bit. */
+/** Each byte gets two wrong values here. `npm run test:long -- storage-check flips` flips every bit. */
 import { tryAlterations } from './flips.js';
 import { smallDirectories } from './small-directories.js';
 

@@ -1,6 +1,6 @@
 /**
- * `npm run proof -- storage-proof states|flips|cuts`: tests the storage under all faults of a disk. Each test prints a
- * summary line. Exits with status 1 if a promise was broken, and 77 if `cuts` can't run.
+ * `npm run test:long -- storage-check states|flips|cuts`: tests the storage under all faults of a disk. Each test
+ * prints a summary line. Exits with status 1 if a promise was broken, and 77 if `cuts` can't run.
  */
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
@@ -15,7 +15,7 @@ const NIGHTLY_SECONDS = 300;
 const CYCLES = 200;
 const NIGHTLY_CYCLES = 5_000;
 
-const program = new Command('storage-proof').description(
+const program = new Command('storage-check').description(
   'Tests the storage under all faults of a disk.',
 );
 program

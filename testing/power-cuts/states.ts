@@ -65,7 +65,7 @@ function add(total: CrashTally, number: number): boolean {
     for (const [path, bytes] of error.state?.files() ?? []) {
       console.error(`--- ${path}, ${bytes.length} bytes\n${readable(bytes)}`);
     }
-    console.error(`again: npm run proof -- storage-proof states --history ${number}`);
+    console.error(`again: npm run test:long -- storage-check states --history ${number}`);
     return false;
   }
 }

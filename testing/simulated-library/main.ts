@@ -1,4 +1,4 @@
-/** `npm run proof -- simulated-library [--seeds N] [--start S] [--keep-going]`, or `--seed N [--trace]`. */
+/** `npm run test:long -- simulated-library [--seeds N] [--start S] [--keep-going]`, or `--seed N [--trace]`. */
 import { readOptions } from '#simulator/cluster/cli/options.js';
 import { EVENTS } from './events.js';
 import { runLibrary } from './run.js';

@@ -48,7 +48,7 @@ export async function runLibrary(
     await new Run(world).live();
   } catch (error) {
     const reason = error instanceof PropertyBroken ? error.message : (error as Error).stack;
-    const replay = `npm run proof -- simulated-library --seed ${seed} --trace`;
+    const replay = `npm run test:long -- simulated-library --seed ${seed} --trace`;
     violation = `seed ${seed}: ${reason ?? String(error)}\n  replay: ${replay}`;
   } finally {
     process.off('uncaughtException', world.fail);

@@ -110,7 +110,7 @@ function cutLinks(world: World, leader: SimulatedNode, subsets: readonly number[
 /** Few callers, so that many worlds take little time. */
 const FEW = { clients: 2, callersPerClient: 1, thinkMs: 100 };
 
-/** The proof runs all cases, and CI every fifth. */
+/** The full run has all cases, and CI every fifth. */
 const sample = <Case>(cases: readonly Case[]): readonly Case[] =>
   cases.filter((_, at) => IS_FULL_SIZE || at % 5 === 0);
 

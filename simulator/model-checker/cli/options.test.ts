@@ -1,7 +1,7 @@
 import { optionsOf } from './options.js';
 import { CI, NIGHTLY } from '../plan.js';
 
-describe('npm run proof -- model-check', () => {
+describe('npm run test:long -- model-check', () => {
   test('searches the default worlds, or the nightly ones', () => {
     expect(optionsOf([]).plans).toBe(CI);
     expect(optionsOf(['--ci']).plans).toBe(CI);

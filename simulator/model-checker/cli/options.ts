@@ -1,10 +1,10 @@
-/** The command-line options of `npm run proof -- model-check`. Throws a TypeError that says what to use instead. */
+/** The command-line options of `npm run test:long -- model-check`. Throws a TypeError that says what to use instead. */
 import { parseArgs } from 'node:util';
 import type { Bound } from '../bound.js';
 import type { Plan } from '../plan.js';
 import { boundOf, CI, NIGHTLY } from '../plan.js';
 
-export const USAGE = `npm run proof -- model-check [options]
+export const USAGE = `npm run test:long -- model-check [options]
   --ci            the worlds that CI searches (default)
   --nightly       those, and larger ones
   one world of your own:

@@ -1,4 +1,4 @@
-/** Programs that `npm run proof -- etcd-clients` builds from etcd's newest release. */
+/** Programs that `npm run test:long -- etcd-clients` builds from etcd's newest release. */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
@@ -15,4 +15,5 @@ export const GO_STM = built('stm');
 export const GO_TENANTS = built('tenants');
 /** The installed etcd, if no newer one was built. */
 export const NEWEST_ETCD = existsSync(built('etcd')) ? built('etcd') : 'etcd';
-export const HOW_TO_BUILD = 'npm run proof -- etcd-clients --only go builds it, if Go is installed';
+export const HOW_TO_BUILD =
+  'npm run test:long -- etcd-clients --only go builds it, if Go is installed';

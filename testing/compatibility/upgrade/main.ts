@@ -22,7 +22,7 @@ import { makeSuccessor, unpack, type Build } from './builds.js';
 const WRITES_PER_STEP = 100;
 const WAIT_MS_MAX = 60_000;
 
-const { from, rounds, rate } = new Command('npm run proof -- upgrade')
+const { from, rounds, rate } = new Command('npm run test:long -- upgrade')
   .option(
     '--from <file>',
     'upgrade from this older package; default: from this release to a copy with another version',

@@ -1,6 +1,7 @@
 /**
  * A proxy in front of an etcd cluster. A Relevo cluster acts as etcd here, because it has the same API. So this test
- * needs no other program. `npm run proof -- etcd-check --over` and `npm run proof -- faults over-etcd` use a real etcd.
+ * needs no other program. `npm run test:long -- etcd-check --over` and `npm run test:long -- faults over-etcd` use a
+ * real etcd.
  */
 import { tmpdir } from 'node:os';
 import { Metadata, status } from '@grpc/grpc-js';

@@ -45,7 +45,7 @@ describe('the archive', () => {
   }
 
   onBothBackends((sharedBackend, _, isEtcd) => {
-    // The archiver handles its files alike on both back ends, so only the proof repeats that in front of etcd.
+    // The archiver handles its files alike on both back ends, so only the full run repeats that in front of etcd.
     const testsFiles = !isEtcd || IS_FULL_SIZE;
     let backend: Backend;
     let client: Relevo;

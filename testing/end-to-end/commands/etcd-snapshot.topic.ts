@@ -1,4 +1,4 @@
-/** Maintenance.Snapshot while nodes fail. `npm run proof -- etcd-move` gives such files to a real etcd. */
+/** Maintenance.Snapshot while nodes fail. `npm run test:long -- etcd-move` gives such files to a real etcd. */
 import { createHash } from 'node:crypto';
 import { Client, credentials, status } from '@grpc/grpc-js';
 import { METHODS } from '#core/api/methods.js';

@@ -1,5 +1,5 @@
 /**
- * `npm run proof -- backup-check`: backups of any size, there and back, with equal checksums and little memory.
+ * `npm run test:long -- backup-check`: backups of any size, there and back, with equal checksums and little memory.
  * Ends with exit status 1 if a checksum differs or a command needs too much memory, and with 77 on a
  * machine other than Linux.
  */

@@ -4,7 +4,7 @@ import { idleCluster, until, untilLive } from '../fixture.js';
 import { changeSettings, logOf } from '../processes.js';
 
 /**
- * The proof tries all 24. In CI, ada is the last node in by-hand.topic.ts, and the first in five-terminals.topic.ts.
+ * The full run tries all 24. In CI, ada is the last node in by-hand.topic.ts, and the first in five-terminals.topic.ts.
  */
 const ORDERS = IS_FULL_SIZE ? permutations(['ada', 'bob', 'cy', 'proxy']) : [];
 

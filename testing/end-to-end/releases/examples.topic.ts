@@ -18,7 +18,7 @@ import {
 import { npm } from './package.js';
 import { INSTALL_MS_MAX, sharedProject } from './project.js';
 
-/** These versions run on Node.js 20.12. Vitest takes long to install, so only the proof tries it. */
+/** These versions run on Node.js 20.12. Vitest takes long to install, so only the full run tries it. */
 const PACKAGES = ['etcd3@1.1.2', ...(IS_FULL_SIZE ? ['vitest@3.2.4', 'vite@6.4.1'] : [])];
 
 const page = textOf('docs/clients.md');

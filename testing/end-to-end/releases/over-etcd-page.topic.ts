@@ -122,7 +122,7 @@ describe('docs/over-etcd.md', () =>
       'installs the proxy on a host, and it passes on locks and maintenance calls',
       async () => {
         const [pack, install = '', ...commands] = commandsOf('Install it on a host');
-        // The shared project has installed the same file. Only the proof takes the time for a second installation.
+        // The shared project has installed the same file. Only the full run takes the time for a second installation.
         expect([pack, install]).toEqual([
           'npm run package',
           `npm install --global ./${PACKAGE_NAME}`,

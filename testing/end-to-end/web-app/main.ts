@@ -1,5 +1,5 @@
 /**
- * `npm run proof -- web-app`: three copies of examples/web-app serve visitors, while leaders and proxies die,
+ * `npm run test:long -- web-app`: three copies of examples/web-app serve visitors, while leaders and proxies die,
  * and the copies restart in turn.
  */
 import assert from 'node:assert/strict';
@@ -28,7 +28,7 @@ const [WINDOW_MS, SEARCHES_PER_WINDOW] = [10_000, 5];
 const LEASES_MAX = VISITORS + 1 + 3;
 
 const { seconds } = program
-  .name('npm run proof -- web-app')
+  .name('npm run test:long -- web-app')
   .option('--seconds <number>', 'how long it runs', Number, 600)
   .parse()
   .opts<{ seconds: number }>();
@@ -41,7 +41,7 @@ class Copy {
   child: ChildProcess | undefined;
 
   async start(): Promise<void> {
-    const env = { RELEVO_ENDPOINTS: cluster.endpoints.join(), PORT: '0', SESSION_SECRET: 'proof' };
+    const env = { RELEVO_ENDPOINTS: cluster.endpoints.join(), PORT: '0', SESSION_SECRET: 'test' };
     const { length } = this.output;
     this.child = spawn(process.execPath, ['server.mjs'], { cwd: folder, env });
     for (const stream of [this.child.stdout, this.child.stderr])

@@ -1,6 +1,6 @@
 /**
- * `npm run proof -- year`: a year passes in jumps of both clocks, while one of three nodes is dead. The only care is
- * to follow the advice about the certificates. Exits with 77 if this machine lacks libfaketime.
+ * `npm run test:long -- year`: a year passes in jumps of both clocks, while one of three nodes is dead. The only care
+ * is to follow the advice about the certificates. Exits with 77 if this machine lacks libfaketime.
  */
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
@@ -23,7 +23,7 @@ const DEAD_NODE = 'cy';
 const SERVICES = ['ada', 'bob', 'proxy', 'archiver'];
 const WARNING = /certificates? of .* expires in/g;
 
-program.name('npm run proof -- year').parse();
+program.name('npm run test:long -- year').parse();
 const library = findLibrary();
 if (library === null) {
   console.log('NOT RUN: libfaketime is missing: apt-get install libfaketime');

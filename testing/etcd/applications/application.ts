@@ -1,4 +1,4 @@
-/** What the proof needs of a program that uses etcd. */
+/** What the test needs of a program that uses etcd. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import process from 'node:process';

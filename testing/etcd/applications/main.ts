@@ -1,5 +1,5 @@
 /**
- * `npm run proof -- etcd-applications`: Vault and Vineyard, while the leader is killed.
+ * `npm run test:long -- etcd-applications`: Vault and Vineyard, while the leader is killed.
  * Ends with exit status 1 if one of them fails, and with 77 if this machine lacks one.
  */
 import { ok } from 'node:assert/strict';

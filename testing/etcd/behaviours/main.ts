@@ -1,5 +1,5 @@
 /**
- * `npm run proof -- etcd-behaviours`: compares a proxy with the etcd behind it. Exit status 1:
+ * `npm run test:long -- etcd-behaviours`: compares a proxy with the etcd behind it. Exit status 1:
  * a result differs; 77: no etcd.
  */
 import process from 'node:process';

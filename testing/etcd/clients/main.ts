@@ -1,6 +1,6 @@
 /**
- * `npm run proof -- etcd-clients`: real clients of etcd use one cluster, while its leader is killed again and again.
- * Ends with exit status 1 if a client noticed, and with 77 if this machine can't run any of them.
+ * `npm run test:long -- etcd-clients`: real clients of etcd use one cluster, while its leader is killed again and
+ * again. Ends with exit status 1 if a client noticed, and with 77 if this machine can't run any of them.
  */
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';

@@ -1,5 +1,5 @@
 /**
- * `npm run proof -- kubernetes`: two API servers of Kubernetes store their objects in one cluster,
+ * `npm run test:long -- kubernetes`: two API servers of Kubernetes store their objects in one cluster,
  * while its leader is killed again and again. Ends with exit status 1 if a client of Kubernetes noticed,
  * and with 77 if this machine can't build the programs.
  */

@@ -37,7 +37,7 @@ export class Kubernetes {
   static async start(program: string, directory: string, store: string): Promise<Kubernetes> {
     const relay = await Relay.open(store);
     // Its own compaction would be overdue after a move, and might come before its idle watch has continued.
-    // The proof compacts instead.
+    // The test compacts instead.
     const server = await ApiServer.start(program, 2, directory, [relay.address], '0');
     return new Kubernetes(server, relay);
   }

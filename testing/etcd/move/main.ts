@@ -1,5 +1,5 @@
 /**
- * `npm run proof -- etcd-move`: moves a store from etcd to Relevo and on to a new etcd, by snapshots.
+ * `npm run test:long -- etcd-move`: moves a store from etcd to Relevo and on to a new etcd, by snapshots.
  * Then it moves another one under running programs. Ends with exit status 1 if a client can see a difference,
  * and with 77 without etcd.
  */
@@ -18,7 +18,7 @@ import { Kubernetes } from './kubernetes.js';
 import { moveRunningPrograms } from './running-programs.js';
 import { save, startEtcd, startRelevo, type Programs, type Store } from './stores.js';
 
-/** `npm run proof -- etcd-clients` builds the newest release here. */
+/** `npm run test:long -- etcd-clients` builds the newest release here. */
 const BUILT = join(REPOSITORY, 'results', 'etcd-clients', 'go', 'bin');
 
 interface Options {

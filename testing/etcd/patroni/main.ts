@@ -1,5 +1,5 @@
 /**
- * `npm run proof -- patroni`: PostgreSQL with Patroni, whose leader lock is in Relevo, set up as docs/etcd.md says.
+ * `npm run test:long -- patroni`: PostgreSQL with Patroni, whose leader lock is in Relevo, set up as docs/etcd.md says.
  * Hosts of both die. Ends with exit status 1 if something does not hold, and with 77 if this
  * machine lacks the programs.
  */

@@ -1,5 +1,5 @@
 /**
- * `npm run proof -- etcd-tenants`: two small proxies serve many watches of several users, with TLS,
+ * `npm run test:long -- etcd-tenants`: two small proxies serve many watches of several users, with TLS,
  * while etcd's leader is killed. clients/go/tenants has the load and its checks. Ends with exit status 1 if one fails,
  * and with 77 without etcd 3.7.
  */

@@ -15,7 +15,7 @@ import { withPrompt } from '../../cluster/testing/typing.js';
 import { SOLUTIONS, toCode } from './solutions.js';
 
 const PAGE = textOf('exercises/README.md');
-/** CI runs the first two, a rule of the nodes and one of the proxy, and `npm run proof` all. */
+/** CI runs the first two, a rule of the nodes and one of the proxy, and `npm run test:long` all. */
 const SHOWN: readonly ExerciseName[] = [
   'safe-reads',
   'round-robin',

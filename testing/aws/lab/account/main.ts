@@ -4,7 +4,7 @@ import { Account, INGRESS, install } from './account.js';
 import { ACCOUNT_STEPS } from './account-steps.js';
 import { STORY } from './story.js';
 
-const usage = `Usage: npm run proof -- aws [OPTIONS]
+const usage = `Usage: npm run test:long -- aws [OPTIONS]
 
 Runs npm run aws against moto, a model of AWS, and boots a host on this machine for each instance. It needs root.
 The short steps boot no instance. To try the command yourself, use: --only bucket --keep`;

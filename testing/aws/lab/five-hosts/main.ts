@@ -3,7 +3,7 @@ import { runLab } from '../program.js';
 import { FiveHosts, ingressOfPage } from './five-hosts.js';
 import { PAGE_STEPS } from './steps.js';
 
-const usage = `Usage: npm run proof -- lab [OPTIONS]
+const usage = `Usage: npm run test:long -- lab [OPTIONS]
 
 Boots five plain hosts on this machine, as root, and follows docs/ec2.md on them.`;
 

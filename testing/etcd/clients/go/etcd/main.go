@@ -1,4 +1,4 @@
-// Package main is the server of etcd, built from its module: `npm run proof -- etcd-check` compares Relevo with it.
+// Package main is the server of etcd, built from its module: `npm run test:long -- etcd-check` compares Relevo with it.
 package main
 
 import (

@@ -1,5 +1,5 @@
 /**
- * The stages of CI and of the proof. Each Jest file runs in CI. A program runs there only if it earns its minutes,
+ * The stages of CI and of the full run. Each Jest file runs in CI. A program runs there only if it earns its minutes,
  * so a new stage of CI must replace an old one. docs/testing.md has their times.
  */
 
@@ -35,11 +35,11 @@ const OTHER_LONG_TESTS = `.long.test.ts --testPathIgnorePatterns '${COMPUTING}'`
 /** In the background, a test may wait for a processor for many minutes. */
 const COMPUTING_TESTS = `'${COMPUTING}.*.long.test.ts' --maxWorkers=1 --testTimeout=3600000`;
 
-const PROGRAM = 'npm run -s proof --';
+const PROGRAM = 'npm run -s test:long --';
 const SIMULATE = 'npm run -s simulate --';
 const SHORT_BENCH = 'npm run -s bench -- --rounds 2 --seconds 1 --warm-up 1';
 const CONTAINERS = `bash testing/containers/with-engine.sh ${PROGRAM} containers`;
-const FROM_ZIP = `${ON_OLDEST_NODE} bash testing/proof/from-zip.sh`;
+const FROM_ZIP = `${ON_OLDEST_NODE} bash testing/stages/from-zip.sh`;
 
 function stage(name: string, ...commands: readonly string[]): Stage {
   return { name, command: commands.join(' && ') };
@@ -155,7 +155,7 @@ const FAULTS = [
   program('year'),
   faults('over-etcd', '--runs 2 --seed $SEED'),
   faults('etcd-resets', '--seconds 30 --seed $SEED'),
-  stage('power-cuts', `${PROGRAM} storage-proof cuts --seed $SEED`),
+  stage('power-cuts', `${PROGRAM} storage-check cuts --seed $SEED`),
   program('attack', '--seconds 180 --seed $SEED'),
   needing(
     NEWEST_ETCD,
@@ -179,9 +179,9 @@ const INSTALLATION = [
 ];
 
 /**
- * For `npm run proof`, before a release. It is sized for about two hours on two cores, and tries new seeds in each run.
+ * For `npm run test:long`, before a release. It is sized for about two hours on two cores, and tries new seeds in each run.
  */
-export const PROOF: Plan = {
+export const FULL_RUN: Plan = {
   foreground: [
     jest('test', FULL_SIZE, ''),
     jest('long-tests', FULL_SIZE, OTHER_LONG_TESTS),
@@ -201,8 +201,8 @@ export const PROOF: Plan = {
     program('model-check', '--ci'),
     stage(
       'crash-states',
-      `${PROGRAM} storage-proof states --seconds 120 --start $SEED`,
-      `${PROGRAM} storage-proof flips`,
+      `${PROGRAM} storage-check states --seconds 120 --start $SEED`,
+      `${PROGRAM} storage-check flips`,
     ),
     stage('release', 'npm run -s release'),
   ],

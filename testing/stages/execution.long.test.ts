@@ -5,7 +5,7 @@ import { until } from '../end-to-end/temporary.js';
 import { execute, type Conditions, type Result } from './execution.js';
 import { summaryOf } from './summary.js';
 
-const folder = mkdtempSync(join(tmpdir(), 'relevo-proof-'));
+const folder = mkdtempSync(join(tmpdir(), 'relevo-stages-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 function run(name: string, command: string, own: Partial<Conditions> = {}): Promise<Result> {
@@ -67,10 +67,12 @@ test('the summary counts tests and other stages, and repeats the end of what fai
     await run('good', 'true'),
     await run('bad', 'echo "a write is lost"; exit 3'),
   ];
-  const summary = summaryOf(results, 'npm run proof -- --ci');
+  const summary = summaryOf(results, 'npm run test:long -- --ci');
   expect(summary).toContain('=== bad failed; its last lines:\na write is lost\n');
   expect(summary).toMatch(/ 12 {2}slow\.test\.ts\n/);
-  expect(summary).toMatch(/again: npm run proof -- --ci --only tests bad\n11 passed, 4 failed$/);
+  expect(summary).toMatch(
+    /again: npm run test:long -- --ci --only tests bad\n11 passed, 4 failed$/,
+  );
 });
 
 test('the last 22 lines have the end of each failed stage', async () => {

@@ -1,4 +1,4 @@
-/** `npm run proof`: runs one test program if the first argument is its name, and otherwise the stages. */
+/** `npm run test:long`: runs one test program if the first argument is its name, and otherwise the stages. */
 import { resolve } from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
@@ -14,8 +14,8 @@ if (program !== undefined) {
   await import('./run-stages.js');
 } else {
   console.error(
-    `There is no test program "${first}". npm run proof -- --list shows the programs and the stages; ` +
-      'npm run proof -- --only NAME runs a stage.',
+    `There is no test program "${first}". npm run test:long -- --list shows the programs and the stages; ` +
+      'npm run test:long -- --only NAME runs a stage.',
   );
   process.exitCode = 2;
 }

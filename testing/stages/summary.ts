@@ -1,4 +1,4 @@
-/** The text at the end of a proof: where the time went, what failed, and the count. */
+/** The text at the end of a run: where the time went, what failed, and the count. */
 import type { Counts, Result } from './execution.js';
 
 /**

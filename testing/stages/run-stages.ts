@@ -1,5 +1,5 @@
 /**
- * Runs the stages of the proof or of CI, also those after one that failed. The last line is `N passed, N failed`.
+ * Runs the stages of the full run or of CI, also those after one that failed. The last line is `N passed, N failed`.
  * Exit status 1 if a stage failed, and 77 if this machine could run none. With `CI=true`, a stage that
  * did not run has failed.
  */
@@ -10,7 +10,7 @@ import process from 'node:process';
 import { Command, InvalidArgumentError } from 'commander';
 import { execute, type Result } from './execution.js';
 import { PROGRAMS } from './programs.js';
-import { CI, PROOF, type Stage } from './stages.js';
+import { CI, FULL_RUN, type Stage } from './stages.js';
 import { countsOf, summaryOf, verdictText } from './summary.js';
 
 const SEED_MAX = 1_000_000_000;
@@ -22,16 +22,16 @@ interface Options {
   readonly seed?: number;
 }
 
-const program = new Command('npm run proof --')
+const program = new Command('npm run test:long --')
   .description('Runs every kind of test, with new seeds. See docs/testing.md.')
-  .usage('[options]\n       npm run proof -- <program> [its options]')
+  .usage('[options]\n       npm run test:long -- <program> [its options]')
   .option('--ci', 'runs the stages of .ci/run instead', false)
   .option('--only <stages...>', 'runs only these stages')
   .option('--list', 'prints the programs and the stages, and runs nothing', false)
   .option('--seed <n>', 'repeats the random choices of an earlier run (default: a new one)', seedOf)
   .parse();
 const { ci, list, only, seed = randomInt(1, SEED_MAX) } = program.opts<Options>();
-const plan = ci ? CI : PROOF;
+const plan = ci ? CI : FULL_RUN;
 const stages = [...plan.foreground, ...plan.background];
 const unknown = only?.find((name) => !stages.some((stage) => stage.name === name));
 if (unknown !== undefined) {
@@ -41,9 +41,9 @@ if (list) console.log(listing());
 else process.exitCode = await runStages();
 
 async function runStages(): Promise<number> {
-  mkdirSync('results/proof', { recursive: true });
-  const folder = mkdtempSync(resolve('results/proof/run-'));
-  const again = `npm run proof -- ${ci ? '--ci' : `--seed ${seed}`}`;
+  mkdirSync('results/stages', { recursive: true });
+  const folder = mkdtempSync(resolve('results/stages/run-'));
+  const again = `npm run test:long -- ${ci ? '--ci' : `--seed ${seed}`}`;
   console.log(`${again}\nThe output of running stages is in ${folder}`);
   const signal = endSignal();
   const mustRun = process.env['CI'] === 'true';
@@ -78,11 +78,11 @@ function endSignal(): AbortSignal {
 
 function listing(): string {
   const programs = [
-    '\nPrograms, of which a stage may run one (npm run proof -- NAME [its options]):',
+    '\nPrograms, of which a stage may run one (npm run test:long -- NAME [its options]):',
     ...PROGRAMS.map(({ name, checks }) => `  ${name.padEnd(22)}${checks}`),
   ];
   return [
-    `Stages (npm run proof -- ${ci ? '--ci ' : ''}--only NAME):`,
+    `Stages (npm run test:long -- ${ci ? '--ci ' : ''}--only NAME):`,
     ...stages.map(({ name, command }) => `  ${name.padEnd(22)}${command}`),
     ...(ci ? [] : programs),
   ].join('\n');

@@ -3,14 +3,14 @@ import { execa } from 'execa';
 import { CASES } from '../fault-injection/cases.js';
 import { repositoryFiles, ROOT, textOf } from '../repository/tree.js';
 import { PROGRAMS } from './programs.js';
-import { CI, PROOF, type Plan } from './stages.js';
+import { CI, FULL_RUN, type Plan } from './stages.js';
 
 const commandsOf = ({ foreground, background }: Plan): string[] =>
   [...foreground, ...background].map(({ command }) => command);
 
-/** The word after each occurrence of `prefix` in the commands of CI and the proof. */
+/** The word after each occurrence of `prefix` in the commands of CI and the full run. */
 function namesAfter(prefix: string): Set<string> {
-  const commands = [...commandsOf(CI), ...commandsOf(PROOF)].join('\n');
+  const commands = [...commandsOf(CI), ...commandsOf(FULL_RUN)].join('\n');
   return new Set(commands.match(new RegExp(`(?<=${prefix} )[\\w-]+`, 'g')));
 }
 
@@ -28,8 +28,8 @@ test('CI runs each Jest file of the repository once', async () => {
 });
 
 test('the stages run every program and every case of faults, and no others', () => {
-  expect(namesAfter('proof --')).toEqual(new Set(PROGRAMS.map(({ name }) => name)));
-  expect(namesAfter('proof -- faults')).toEqual(new Set(Object.keys(CASES)));
+  expect(namesAfter('test:long --')).toEqual(new Set(PROGRAMS.map(({ name }) => name)));
+  expect(namesAfter('test:long -- faults')).toEqual(new Set(Object.keys(CASES)));
 });
 
 test('CI has fixed seeds', () => {

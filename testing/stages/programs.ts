@@ -1,4 +1,4 @@
-/** The test programs. `npm run proof -- NAME [OPTIONS]` runs one, and `stages.ts` gives each its options. */
+/** The test programs. `npm run test:long -- NAME [OPTIONS]` runs one, and `stages.ts` gives each its options. */
 
 export interface Program {
   readonly name: string;
@@ -24,7 +24,7 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'a rolling upgrade between two packages and its way back, under load',
   },
   {
-    name: 'storage-proof',
+    name: 'storage-check',
     file: 'dist/testing/power-cuts/main.js',
     checks: 'crash states, damaged files and power failures',
   },

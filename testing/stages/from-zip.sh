@@ -32,4 +32,4 @@ fi
 
 unpack 'relevo main (2)'
 mkdir "$folder/bin"
-timeout 2400 zsh -f testing/proof/paste-readme.zsh "$folder/bin" "$@"
+timeout 2400 zsh -f testing/stages/paste-readme.zsh "$folder/bin" "$@"

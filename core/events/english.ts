@@ -276,7 +276,7 @@ export const ENGLISH = {
   'do-expire': 'expire the election timer of #{node}',
   'do-transfer': 'transfer the leadership to #{node}',
   'do-cut': 'cut the link from #{from} to #{to}',
-  'do-mend': 'restore the link from #{from} to #{to}',
+  'do-heal-link': 'restore the link from #{from} to #{to}',
   'do-break-disk': 'break the disk of #{node}',
   'do-repair-disk': 'repair the disk of #{node}',
   'do-heal': 'remove all faults',

@@ -32,7 +32,7 @@ const ACTION = z.discriminatedUnion('type', [
   z.strictObject({ type: z.enum(PROCESS_ACTIONS), node }),
   z.strictObject({ type: z.literal('add-node') }),
   z.strictObject({ type: z.literal('expire'), node, timer: z.literal('election').optional() }),
-  z.strictObject({ type: z.enum(['cut', 'mend']), from: node, to: node }),
+  z.strictObject({ type: z.enum(['cut', 'heal-link']), from: node, to: node }),
   z.strictObject({
     type: z.literal('disk'),
     node,
@@ -122,7 +122,7 @@ function dispatch(
     case 'expire':
       return injectFault(client, action.node, { $case: 'expireTimer', value: {} });
     case 'cut':
-    case 'mend': {
+    case 'heal-link': {
       const cut = { to: action.to, cut: action.type === 'cut' };
       return injectFault(client, action.from, { $case: 'cutLink', value: cut });
     }
@@ -224,7 +224,7 @@ export function describeAction(action: LiveAction): Phrase {
   }
   switch (action.type) {
     case 'cut':
-    case 'mend':
+    case 'heal-link':
       return phrase(`do-${action.type}`, { from: action.from, to: action.to });
     case 'disk':
       return phrase(action.how === 'works' ? 'do-repair-disk' : 'do-break-disk', {

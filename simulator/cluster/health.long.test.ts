@@ -41,7 +41,7 @@ test('a follower also reports a hanging disk, until it answers', () => {
   follower.disk.hang();
   world.run(world.now + 1_300);
   expect(problems(all)).toEqual(['', 'disk-stalled', '']);
-  follower.disk.mend();
+  follower.disk.heal();
   world.run(world.now + 300);
   expect(problems(all)).toEqual(['', '', '']);
 });

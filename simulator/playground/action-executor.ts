@@ -29,7 +29,7 @@ export class ActionExecutor {
       case 'expire':
         return this.withNode(action.node, (node) => this.expire(node));
       case 'cut':
-      case 'mend':
+      case 'heal-link':
         return this.changeLink(action.type, action.from, action.to);
       case 'drop':
         return this.drop(action.flight);
@@ -140,12 +140,14 @@ export class ActionExecutor {
     return this.run(node, () => node.expireElectionTimer());
   }
 
-  private changeLink(type: 'cut' | 'mend', from: number, to: number): ActionResult {
+  private changeLink(type: 'cut' | 'heal-link', from: number, to: number): ActionResult {
     if (from === to) return refuse(phrase('link-to-itself'));
     return this.withNode(from, (sender) =>
       this.withNode(to, (receiver) => {
         const done =
-          type === 'cut' ? this.faults.cut(sender, receiver) : this.faults.mend(sender, receiver);
+          type === 'cut'
+            ? this.faults.cut(sender, receiver)
+            : this.faults.healLink(sender, receiver);
         if (!done)
           return refuse(type === 'cut' ? phrase('link-already-cut') : phrase('link-not-cut'));
         return this.report(

@@ -220,8 +220,8 @@ describe('links', () => {
     expect(playground.keys(to)).toEqual([]);
     const waiting = playground.status().flights.filter((one) => one.from === from && one.to === to);
     expect(waiting.some(({ dueMs }) => dueMs < playground.atMs)).toBe(true);
-    done(playground, { type: 'mend', from, to });
-    expect(refusalOf(playground, { type: 'mend', from, to })).toBe('the link is not cut');
+    done(playground, { type: 'heal-link', from, to });
+    expect(refusalOf(playground, { type: 'heal-link', from, to })).toBe('the link is not cut');
     playground.advance(5_000);
     expect(playground.keys(to)).toHaveLength(1);
   });
@@ -370,7 +370,7 @@ test('every action that is refused changes nothing', () => {
   const actions: Action[] = [
     { type: 'kill', node: 1 },
     { type: 'resume', node: leaderOf(playground) },
-    { type: 'mend', from: 6787, to: 6788 },
+    { type: 'heal-link', from: 6787, to: 6788 },
     { type: 'drop', flight: 1 },
     { type: 'heal' },
     { type: 'disk', node: 6787, how: 'works' },

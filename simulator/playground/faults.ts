@@ -24,7 +24,7 @@ export class Faults {
   }
 
   /** Restores one direction of a link. Returns false if it is not cut. */
-  mend(from: SimulatedNode, to: SimulatedNode): boolean {
+  healLink(from: SimulatedNode, to: SimulatedNode): boolean {
     if (!this.cuts.delete(linkKey(from, to))) return false;
     this.world.network.heal(from.number, to.number, this.world.now);
     return true;
@@ -44,7 +44,7 @@ export class Faults {
   /** Breaks or repairs a disk. Returns false if it already has this state. */
   disk(node: SimulatedNode, diskState: DiskState): boolean {
     if ((this.disks.get(node) ?? 'works') === diskState) return false;
-    this.world.guard(node, () => node.disk.mend());
+    this.world.guard(node, () => node.disk.heal());
     if (diskState === 'works') {
       this.disks.delete(node);
       return true;
@@ -62,7 +62,7 @@ export class Faults {
     const { conditions } = this.world;
     const hadFaults = this.cuts.size + this.disks.size + paused.length + conditions.loss > 0;
     conditions.loss = 0;
-    for (const [from, to] of [...this.cuts.values()]) this.mend(from, to);
+    for (const [from, to] of [...this.cuts.values()]) this.healLink(from, to);
     for (const node of [...this.disks.keys()]) this.disk(node, 'works');
     for (const node of paused) this.world.guard(node, () => node.resume());
     return hadFaults;

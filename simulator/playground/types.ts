@@ -68,7 +68,7 @@ export type Action =
   | { readonly type: NodeActionType; readonly node: number }
   | { readonly type: 'expire'; readonly node: number; readonly timer: 'election' }
   /** Cuts or restores one direction of a link. */
-  | { readonly type: 'cut' | 'mend'; readonly from: number; readonly to: number }
+  | { readonly type: 'cut' | 'heal-link'; readonly from: number; readonly to: number }
   /** Drops a message between nodes. `flight` is its number in the status. */
   | { readonly type: 'drop'; readonly flight: number }
   | { readonly type: 'disk'; readonly node: number; readonly how: DiskState }

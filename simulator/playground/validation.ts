@@ -199,7 +199,7 @@ export function checkAction(from: unknown): Action {
       if (action.timer !== 'election') throw new RangeError('timer: expected "election"');
       return { type, node: checkNodeId(action.node, 'node'), timer: action.timer };
     case 'cut':
-    case 'mend':
+    case 'heal-link':
       return { type, from: checkNodeId(action.from, 'from'), to: checkNodeId(action.to, 'to') };
     case 'drop':
       return { type, flight: checkInteger(action.flight, 'flight', 1, Number.MAX_SAFE_INTEGER) };

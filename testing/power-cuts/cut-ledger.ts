@@ -28,7 +28,7 @@ export class CutLedger {
   snapshots = 0;
   votes = 0;
   /** Starts that truncated a tail, or moved a file aside. */
-  mended = 0;
+  repaired = 0;
 
   /** Describes the broken promise; null if none was broken. */
   hear(report: CutReport): string | null {
@@ -72,7 +72,7 @@ export class CutLedger {
     const fault = found.fault ?? this.#faultOf(found, terms, last);
     if (fault !== null) return fault;
     this.compared += Math.max(0, this.#durable - found.base);
-    if (found.remarks > 0) this.mended++;
+    if (found.remarks > 0) this.repaired++;
     this.#terms = [...this.#terms.slice(0, found.base), ...terms];
     this.#durable = last;
     this.#voteAsked = found.vote;

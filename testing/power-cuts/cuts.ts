@@ -218,7 +218,7 @@ class Cuts {
       `${this.#restarts} of them after a second life, ${this.#ledgers.length} first starts; ` +
       `${sum((one) => one.acknowledged)} entries, ${sum((one) => one.votes)} votes, ` +
       `${sum((one) => one.snapshots)} snapshots acknowledged, ${sum((one) => one.truncations)} conflicts cut, ` +
-      `${sum((one) => one.mended)} of ${this.#lives} starts mended something; ` +
+      `${sum((one) => one.repaired)} of ${this.#lives} starts repaired something; ` +
       `${sum((one) => one.compared)} entries compared, 0 acknowledged entries lost; ` +
       `planted bugs seen: ${controls.join(', ')}; ${seconds.toFixed(0)} s`
     );

@@ -165,7 +165,7 @@ test('a full disk is said to be full, and what was acknowledged stays', () => {
   bench.settle();
 
   expect(bench.events.at(-1)).toMatchObject({ type: 'failed', code: 'full' });
-  bench.disk.mend();
+  bench.disk.heal();
   bench.crash();
   expect(bench.start().entries.length).toBeGreaterThanOrEqual(3);
 });

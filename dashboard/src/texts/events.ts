@@ -384,7 +384,10 @@ export const EVENT_TEXTS = checkTranslations({
   'do-expire': ['agotar el plazo de #{node}', 'faire expirer le délai de #{node}'],
   'do-transfer': ['ceder el liderazgo a #{node}', 'passer la main à #{node}'],
   'do-cut': ['cortar el enlace de #{from} a #{to}', 'couper le lien de #{from} vers #{to}'],
-  'do-mend': ['restablecer el enlace de #{from} a #{to}', 'rétablir le lien de #{from} vers #{to}'],
+  'do-heal-link': [
+    'restablecer el enlace de #{from} a #{to}',
+    'rétablir le lien de #{from} vers #{to}',
+  ],
   'do-break-disk': ['averiar el disco de #{node}', 'casser le disque de #{node}'],
   'do-repair-disk': ['reparar el disco de #{node}', 'réparer le disque de #{node}'],
   'do-heal': ['quitar todos los fallos', 'supprimer toutes les pannes'],

@@ -220,7 +220,7 @@ describe('greetings that do not match are refused on both sides, with both value
     expect(isNoMember).toBe(false);
   });
 
-  test('a refusal is said once, tried again slowly, and over when it is mended', async () => {
+  test('a refusal is said once, tried again slowly, and over when its cause is fixed', async () => {
     let refusal: string | null = 'not yet';
     const { address, journal: served } = await listen({}, 0, () => refusal);
     const { journal } = linkTo(address, {}, { refusedWaitMs: 10 });

@@ -165,28 +165,28 @@ export class SimulatedDisk implements Disk {
     this.#faults.stalledUntil = until;
   }
 
-  /** The disk starts no request until `mend`. Then it runs all waiting ones in order. */
+  /** The disk starts no request until `heal`. Then it runs all waiting ones in order. */
   hang(): void {
     this.#faults.waiting ??= [];
   }
 
-  /** Every write and sync fails until `mend`. */
+  /** Every write and sync fails until `heal`. */
   break(): void {
     this.#faults.isBroken = true;
   }
 
-  /** Every operation that would extend a file fails until `mend`. */
+  /** Every operation that would extend a file fails until `heal`. */
   fill(): void {
     this.#faults.isFull = true;
   }
 
-  /** Requests take `factor` times as long until `mend`. */
+  /** Requests take `factor` times as long until `heal`. */
   slow(factor: number): void {
     this.#faults.slowness = factor;
   }
 
   /** Ends all faults. */
-  mend(): void {
+  heal(): void {
     const waiting = this.#faults.waiting ?? [];
     this.#faults = { ...NO_FAULTS };
     for (const request of waiting) this.submit(request);

@@ -62,7 +62,7 @@ const TRIALS: Readonly<Record<string, Trial>> = {
   'all disks are slow': (cluster) => {
     for (const { disk } of cluster.world.nodes) disk.slow(2_000);
     cluster.run(120_000);
-    for (const { disk } of cluster.world.nodes) disk.mend();
+    for (const { disk } of cluster.world.nodes) disk.heal();
     // The first slow write may cause a handover. Its election needs several terms, until the timeouts are long enough.
     return electionsBeyond(5, cluster);
   },
@@ -70,7 +70,7 @@ const TRIALS: Readonly<Record<string, Trial>> = {
     for (let round = 0; round < 4; round += 1) {
       for (const { disk } of cluster.world.nodes) disk.hang();
       cluster.run(4_000);
-      for (const { disk } of cluster.world.nodes) disk.mend();
+      for (const { disk } of cluster.world.nodes) disk.heal();
       cluster.run(500);
     }
     return electionsBeyond(0, cluster);

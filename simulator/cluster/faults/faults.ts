@@ -61,7 +61,7 @@ export class Faults {
     }
     const down = this.targets.nodes.filter((node) => !core.has(node));
     this.held = new Set(down);
-    for (const node of this.targets.nodes) node.disk.mend();
+    for (const node of this.targets.nodes) node.disk.heal();
     for (const node of down) node.crash('is kept down');
     for (const proxy of this.targets.proxies) if (proxy.isStopping) proxy.crash('exits');
     revive(all.filter((process) => !this.held.has(process)));
@@ -114,7 +114,7 @@ export class Faults {
         lookWhetherRegained(this.context, event.process);
         return;
       case 'disk-well':
-        this.targets.nodes.find(({ number }) => number === event.process)?.disk.mend();
+        this.targets.nodes.find(({ number }) => number === event.process)?.disk.heal();
     }
   }
 

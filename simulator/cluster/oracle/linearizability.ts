@@ -156,8 +156,8 @@ class Timeline {
   /** Restores the operation that was removed last. */
   restore(operation: number): boolean {
     const known = this.returns[operation] === true;
-    if (known) this.mend(this.count + operation);
-    this.mend(operation);
+    if (known) this.relink(this.count + operation);
+    this.relink(operation);
     return known;
   }
 
@@ -173,7 +173,7 @@ class Timeline {
     if (right >= 0) this.previous[right] = left;
   }
 
-  private mend(place: number): void {
+  private relink(place: number): void {
     const right = this.next[place] ?? -1;
     this.next[this.previous[place] ?? this.head] = place;
     if (right >= 0) this.previous[right] = place;

@@ -63,7 +63,7 @@ const CY_IS_CUT_OFF: Step = {
 
 /** In its first attempt, ada only learns the current term. */
 const adaAsks = (voter: string): string =>
-  `mend ada <-> ${voter}; ${restart('ada')}; ${campaign('ada')}; wait 100ms; expire timer ada`;
+  `heal ada <-> ${voter}; ${restart('ada')}; ${campaign('ada')}; wait 100ms; expire timer ada`;
 
 const olderTerm = (length: string, entries: number): Check =>
   check(
@@ -100,7 +100,7 @@ export const NEWER_LOG = [
 const adaReaches = (follower: string): Step => ({
   story: `The link between ada and ${follower} works again. Ada still sends AppendEntries of term 1.`,
   expected: `Ada must step down, and ${follower} must stay with the new leader.`,
-  run: `mend ada <-> ${follower}; until role ada follower; heal; until converged`,
+  run: `heal ada <-> ${follower}; until role ada follower; heal; until converged`,
 });
 
 export const OLD_LEADER = [
@@ -155,7 +155,7 @@ export const COMMIT: readonly Check[] = [
         story:
           'Ada is killed. Cy restarts, reaches bob, and campaigns, with its entry of term 2 at the same index.',
         expected: 'The new leader must have every entry that was committed.',
-        run: `kill ada; mend cy -> bob; ${restart('cy')}; ${campaign('cy')}; ${elect('cy')}; until converged`,
+        run: `kill ada; heal cy -> bob; ${restart('cy')}; ${campaign('cy')}; ${elect('cy')}; until converged`,
       },
     ],
   },

@@ -69,7 +69,7 @@ describe('valid scenarios', () => {
 
   test.each([
     ['cut ada -> bob', { type: 'link', cut: true, from: 'ada', to: 'bob', both: false }],
-    ['mend ada<->bob', { type: 'link', cut: false, from: 'ada', to: 'bob', both: true }],
+    ['heal ada<->bob', { type: 'link', cut: false, from: 'ada', to: 'bob', both: true }],
     ['expire timer cy', { type: 'node', verb: 'expire', node: 'cy' }],
     ['fill 20 keys', { type: 'fill', count: 20 }],
     ['kill leader', { type: 'node', verb: 'kill', node: 'leader' }],

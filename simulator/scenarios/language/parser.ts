@@ -26,7 +26,7 @@
  *            | "unavailable"                                         not-done or unknown
  * fault      = ( "kill" | "stop" | "start" | "pause" | "resume" | "wipe" | "lose-power" | "transfer" ) NODE
  *            | "expire" "timer" NODE | "disk" NODE ( "stalls" | "full" | "fails" | "works" )
- * link       = ( "cut" | "mend" ) NODE ( "->" | "<->" ) NODE | "isolate" NODE | "heal"
+ * link       = ( "cut" | "heal" ) NODE ( "->" | "<->" ) NODE | "isolate" NODE | "heal"
  * time       = "wait" DURATION
  *            | "until" condition [ "within" DURATION ] [ "as" NAME ]    NAME: the leader that was found
  *            | "expect" condition [ "for" DURATION ]                    now, or during all that time

@@ -28,7 +28,6 @@ const NODE_KEYWORDS: readonly NodeAction[] = [
 const OTHER_KEYWORDS = [
   'expire',
   'cut',
-  'mend',
   'disk',
   'heal',
   'fill',
@@ -58,8 +57,7 @@ function readCommand(line: Line, names: Names): Command {
       line.expect('timer');
       return { type: 'node', verb: 'expire', node: line.node(names) };
     case 'cut':
-    case 'mend':
-      return parseLink(line, names, keyword === 'cut');
+      return parseLink(line, names, /* cut */ true);
     case 'disk':
       return {
         type: 'disk',
@@ -67,7 +65,7 @@ function readCommand(line: Line, names: Names): Command {
         how: line.oneOf(DISK_STATES, 'a state of the disk'),
       };
     case 'heal':
-      return { type: 'heal' };
+      return line.isAtEnd ? { type: 'heal' } : parseLink(line, names, /* cut */ false);
     case 'fill': {
       const count = line.integer('a number of keys', 1, FILL_KEYS_MAX);
       line.expect('keys');

@@ -53,7 +53,7 @@ export function toStageActions(
       const { cut, both } = command;
       const [from, to] = [resolver.find(command.from, view), resolver.find(command.to, view)];
       if (from === null || to === null) return 'one of the two nodes is not known';
-      const type = cut ? 'cut' : 'mend';
+      const type = cut ? 'cut' : 'heal-link';
       const forward: StageAction = { type, from: from.id, to: to.id };
       const backward: StageAction = { type, from: to.id, to: from.id };
       const description = `${from.name} ${both ? 'and' : 'to'} ${to.name}: ${cut ? 'cut' : 'restored'}`;

@@ -45,7 +45,7 @@ export type StageAction =
   | { readonly type: 'isolate'; readonly node: number }
   | { readonly type: 'expire'; readonly node: number; readonly timer: 'election' }
   | { readonly type: 'transfer'; readonly to: number }
-  | { readonly type: 'cut' | 'mend'; readonly from: number; readonly to: number }
+  | { readonly type: 'cut' | 'heal-link'; readonly from: number; readonly to: number }
   | {
       readonly type: 'disk';
       readonly node: number;

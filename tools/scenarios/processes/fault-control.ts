@@ -9,7 +9,7 @@ import type { Cluster } from '../../cluster/index.js';
 
 export type FaultAction = Extract<
   StageAction,
-  { readonly type: 'isolate' | 'expire' | 'cut' | 'mend' | 'disk' | 'heal' }
+  { readonly type: 'isolate' | 'expire' | 'cut' | 'heal-link' | 'disk' | 'heal' }
 >;
 
 type Fault = NonNullable<InflictRequest['fault']>;
@@ -49,7 +49,7 @@ export class FaultControl {
       case 'expire':
         return [[action.node, { $case: 'expireTimer', value: {} }]];
       case 'cut':
-      case 'mend':
+      case 'heal-link':
         return [[action.from, linkFault(action.to, action.type === 'cut')]];
       case 'isolate':
         return this.#runningNodes()

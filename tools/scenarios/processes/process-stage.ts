@@ -168,7 +168,7 @@ export class ProcessStage {
       case 'isolate':
       case 'expire':
       case 'cut':
-      case 'mend':
+      case 'heal-link':
       case 'disk':
       case 'heal':
         return this.#current.faults.inflict(action);

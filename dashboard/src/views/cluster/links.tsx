@@ -54,7 +54,7 @@ function LinkButton({ from, to }: { from: MemberStatus; to: MemberStatus }) {
   const state = linkState(link, from);
   const [symbol, description] = STATES[state];
   const isReadOnly = !controlsNodes.value;
-  const actionType = link.cut ? 'mend' : 'cut';
+  const actionType = link.cut ? 'heal-link' : 'cut';
   const hint = link.cut ? t('(click: restore it)') : t('(click: cut it)');
   const label =
     t('from {from} to {to}: {state}', { from: from.name, to: to.name, state: t(description) }) +

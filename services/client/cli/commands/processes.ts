@@ -167,7 +167,7 @@ export const cut = define({
 
 export const heal = define({
   name: 'heal',
-  aliases: ['reconnect', 'connect', 'mend'],
+  aliases: ['reconnect', 'connect'],
   usage: '[names...]',
   summary: 'restore the links and the disks of these nodes (default: all)',
   completes: 'node',

@@ -187,7 +187,7 @@ function LinkClickArea({
   const isCut = cuts.length > 0;
   const toggleCut = async (): Promise<void> => {
     for (const link of isCut ? cuts : directions) {
-      await applyAction({ type: isCut ? 'mend' : 'cut', from: link.from, to: link.to });
+      await applyAction({ type: isCut ? 'heal-link' : 'cut', from: link.from, to: link.to });
     }
   };
   const linkName = t('the link between {one} and {other}', {

@@ -230,7 +230,7 @@ module.exports = {
     },
     {
       name: 'services-load-no-wrong-rule',
-      comment: 'The simulator, the tools and the tests have wrong rules. No service may load them.',
+      comment: 'The simulator, the tools and the tests have mutants. No service may load them.',
       severity: 'error',
       from: { path: '^services/[^/]+/main[.]ts$' },
       to: { path: '^(simulator|tools|testing)/', reachable: true },

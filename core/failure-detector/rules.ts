@@ -1,6 +1,6 @@
 /**
- * The rules of the failure detector. Production uses `DETECTOR_RULES`; tests and lessons replace a rule with a wrong
- * version.
+ * The rules of the failure detector. Production uses `DETECTOR_RULES`; tests and lessons replace a rule with a
+ * mutant.
  */
 
 export interface DetectorRules {

@@ -1,6 +1,6 @@
 /**
  * The safety rules of the store, as named functions. Production always uses `productionRules`. A test or a lesson
- * replaces one rule with a wrong version, to show why the rule is needed. "Dissertation" is Ongaro's dissertation on
+ * replaces one rule with a mutant, to show why the rule is needed. "Dissertation" is Ongaro's dissertation on
  * Raft.
  */
 export interface StateRules {

@@ -1,5 +1,5 @@
 /**
- * The rules of the protocol as small functions. Tests and the dashboard's lessons replace a rule with a wrong version,
+ * The rules of the protocol as small functions. Tests and the dashboard's lessons replace a rule with a mutant,
  * to show what breaks. That is why even constant rules are functions. The numbers refer to README.md.
  */
 import { isQuorum } from './quorum.js';

@@ -250,7 +250,7 @@ test.each([
   ['entries reported before they are synced', { ...RULES, syncsBeforeReporting: () => false }],
   ['no sync of the directory (rule 32)', { ...RULES, syncsDirectory: () => false }],
   ['every tail taken for damage', { ...RULES, isDamage: () => true }],
-])('a planted bug is caught: %s', (_name, rules) => {
+])('a mutant is caught: %s', (_name, rules) => {
   const details = fc.check(
     fc.property(fc.nat(), scripts, (seed, script) => {
       play(seed, script, rules);

@@ -50,13 +50,13 @@ test('an inspection tells what is committed, what is synced, and what is not', (
 test('a tail and damage are told apart, and nothing is changed', () => {
   const bench = written(1);
   const text = bench.text(segmentPath(1));
-  bench.disk.plant(segmentPath(1), new TextEncoder().encode(`${text}{"ind`));
+  bench.disk.setFile(segmentPath(1), new TextEncoder().encode(`${text}{"ind`));
   expect(inspected(bench)).toMatchObject({
     bad: { line: 9, expected: 6, isDamage: false },
     verdict: { code: 'tail-will-be-cut', message: expect.stringContaining('line 9') as unknown },
   });
 
-  bench.disk.plant(segmentPath(1), new TextEncoder().encode(text.replace('v1.2', 'v1.X')));
+  bench.disk.setFile(segmentPath(1), new TextEncoder().encode(text.replace('v1.2', 'v1.X')));
 
   expect(inspected(bench)).toMatchObject({
     bad: { line: 3, expected: 2, isDamage: true },
@@ -75,7 +75,7 @@ test("a file of another node's directory is named", () => {
     owner: { clusterId: 'a1b2c3d4', storeId: '99aa' },
     vote: { term: term(7), votedFor: nodeId(1) },
   });
-  bench.disk.plant('vote.json', foreign);
+  bench.disk.setFile('vote.json', foreign);
 
   expect(inspected(bench)).toMatchObject({
     segments: [{ owner: { clusterId: 'a1b2c3d4', storeId: '0011223344' } }],
@@ -84,7 +84,7 @@ test("a file of another node's directory is named", () => {
       message: expect.stringMatching(/^vote\.json, line 1: .*another directory.*99aa/) as unknown,
     },
   });
-  bench.disk.plant('vote.json', new TextEncoder().encode(vote));
+  bench.disk.setFile('vote.json', new TextEncoder().encode(vote));
   expect(inspected(bench)).toMatchObject({ verdict: { code: 'sound' } });
 });
 
@@ -162,7 +162,7 @@ describe('a log in many files', () => {
     const bench = longLog(5);
     const found = inspected(bench);
     const changed = bench.text(segmentPath(1)).replace('v1.2', 'v1.X');
-    bench.disk.plant(segmentPath(1), new TextEncoder().encode(changed));
+    bench.disk.setFile(segmentPath(1), new TextEncoder().encode(changed));
 
     expect([...readLog(bench, found)][0]?.index).toBe(found.segments[1]?.first);
   });

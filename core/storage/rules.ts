@@ -1,6 +1,6 @@
 /**
  * The durability rules of the storage, as named functions. Production always uses `RULES`. A test or a lesson replaces
- * one rule with a wrong version, to show why the rule is needed. The numbers refer to core/raft/README.md.
+ * one rule with a mutant, to show why the rule is needed. The numbers refer to core/raft/README.md.
  */
 import type { DiskResult } from './types.js';
 

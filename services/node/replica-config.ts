@@ -11,7 +11,7 @@ import type { LeaderConfig } from '#services/leader/duties.js';
 import type { NodeRules } from './rules.js';
 import { divideMemory, type MemoryBudget } from '#core/memory/budget.js';
 
-/** Replaceable rules. Production uses the defaults; tests and demos replace one rule to plant a bug. */
+/** Replaceable rules. Production uses the defaults; tests and demos replace one rule to make a mutant. */
 export interface ReplicaRules {
   readonly raft?: Rules;
   readonly detector?: DetectorRules;

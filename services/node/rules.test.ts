@@ -25,7 +25,7 @@ test('rule 25: what is committed is applied, and what is only appended is not', 
   expect(NODE_RULES.applies(logIndex(4), logIndex(9))).toBe(4);
 });
 
-test('rule 30: a read waits for the index that the leader named; a wrong rule lets it through', () => {
+test('rule 30: a read waits for the index that the leader named; a mutant lets it through', () => {
   const answered = (rules: typeof NODE_RULES): number => {
     const reads = new PendingReads(rules);
     reads.collect(read);

@@ -1,6 +1,6 @@
 /**
  * The safety rules of a node outside Raft: what it applies, whom it answers, and which peers it accepts. Production
- * uses `NODE_RULES`. Tests and lessons replace one rule with a wrong rule, to show why the right rule is needed. The
+ * uses `NODE_RULES`. Tests and lessons replace one rule with a mutant, to show why the rule is needed. The
  * numbers of rules are those of core/raft/README.md.
  */
 import type { HistoryPosition } from '#core/kv/index.js';

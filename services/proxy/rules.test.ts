@@ -109,63 +109,63 @@ const CASES: readonly {
   readonly rule: keyof RouterRules;
   readonly scenario: Scenario;
   readonly kept: unknown;
-  readonly planted: Partial<RouterRules>;
+  readonly mutant: Partial<RouterRules>;
   readonly broken: unknown;
 }[] = [
   {
     rule: 'mayRetry',
     scenario: sessionless,
     kept: 0,
-    planted: { mayRetry: () => true },
+    mutant: { mayRetry: () => true },
     broken: 1,
   },
   {
     rule: 'nextAttemptId',
     scenario: lateAnswer,
     kept: 0,
-    planted: { nextAttemptId: (_, isFree) => [1, 2, 3].find(isFree) ?? 4 },
+    mutant: { nextAttemptId: (_, isFree) => [1, 2, 3].find(isFree) ?? 4 },
     broken: 1,
   },
   {
     rule: 'readsOnlyFromHealthy',
     scenario: badReaders,
     kept: 0,
-    planted: { readsOnlyFromHealthy: ({ state }) => state?.role === NodeRole.follower },
+    mutant: { readsOnlyFromHealthy: ({ state }) => state?.role === NodeRole.follower },
     broken: 2,
   },
   {
     rule: 'writesOnlyToNewestLeader',
     scenario: oldLeader,
     kept: 0,
-    planted: { writesOnlyToNewestLeader: ({ state }) => state?.role === NodeRole.leader },
+    mutant: { writesOnlyToNewestLeader: ({ state }) => state?.role === NodeRole.leader },
     broken: 1,
   },
   {
     rule: 'reasonToRetryReads',
     scenario: heldRead,
     kept: 1,
-    planted: { reasonToRetryReads: () => null },
+    mutant: { reasonToRetryReads: () => null },
     broken: 0,
   },
   {
     rule: 'writesThroughFollower',
     scenario: leaderOutOfReach,
     kept: 1,
-    planted: { writesThroughFollower: () => false },
+    mutant: { writesThroughFollower: () => false },
     broken: 0,
   },
   {
     rule: 'isUnknownAfterExpiry',
     scenario: expiry,
     kept: [{ id: 1, outcome: Outcome.unknown, code: 'session-expired' }],
-    planted: { isUnknownAfterExpiry: () => false },
+    mutant: { isUnknownAfterExpiry: () => false },
     broken: [{ id: 1, outcome: Outcome.refused, code: 'session-expired' }],
   },
   {
     rule: 'isUnknownAfterNotDone',
     scenario: notDone,
     kept: [{ id: 1, outcome: Outcome.unknown, code: 'overloaded' }],
-    planted: { isUnknownAfterNotDone: () => false },
+    mutant: { isUnknownAfterNotDone: () => false },
     broken: [{ id: 1, outcome: Outcome.notDone, code: 'overloaded' }],
   },
   {
@@ -175,7 +175,7 @@ const CASES: readonly {
       return [2, 3].map((node) => bench.takeSent(node).length);
     },
     kept: [1, 1],
-    planted: { nextReader: ([first]) => first },
+    mutant: { nextReader: ([first]) => first },
     broken: [2, 0],
   },
   {
@@ -187,7 +187,7 @@ const CASES: readonly {
       return bench.takeAnswers(CLIENT).length;
     },
     kept: 0,
-    planted: { isTooOld: () => false },
+    mutant: { isTooOld: () => false },
     broken: 1,
   },
   {
@@ -197,7 +197,7 @@ const CASES: readonly {
       return bench.takeSent(1).length;
     },
     kept: 1,
-    planted: { isLikelyConfirmed: () => true },
+    mutant: { isLikelyConfirmed: () => true },
     broken: 2,
   },
   {
@@ -208,7 +208,7 @@ const CASES: readonly {
       return bench.takeSent(1).length;
     },
     kept: 2,
-    planted: { maySharePing: () => true },
+    mutant: { maySharePing: () => true },
     broken: 1,
   },
   {
@@ -220,7 +220,7 @@ const CASES: readonly {
       return bench.takeAnswers(CLIENT).length;
     },
     kept: 0,
-    planted: { provesCurrent: () => true },
+    mutant: { provesCurrent: () => true },
     broken: 1,
   },
   {
@@ -231,26 +231,26 @@ const CASES: readonly {
       return outcomes(bench);
     },
     kept: [],
-    planted: { mayQueue: () => false },
+    mutant: { mayQueue: () => false },
     broken: [{ id: 1, outcome: Outcome.notDone, code: 'no-leader' }],
   },
   {
     rule: 'mayGrantCredit',
     scenario: earlyCredit,
     kept: 0,
-    planted: { mayGrantCredit: () => true },
+    mutant: { mayGrantCredit: () => true },
     broken: 1,
   },
 ];
 
-describe.each(CASES)('R50 the rule $rule', ({ rule, scenario, kept, planted, broken }) => {
+describe.each(CASES)('R50 the rule $rule', ({ rule, scenario, kept, mutant, broken }) => {
   test('gives the correct result in its scenario', () => {
     expect(scenario(threeNodesWithRules({}))).toEqual(kept);
   });
 
-  test('planted: a wrong rule gives the wrong result', () => {
-    expect(Object.keys(planted)).toEqual([rule]);
-    expect(scenario(threeNodesWithRules(planted))).toEqual(broken);
+  test('a mutant gives the wrong result', () => {
+    expect(Object.keys(mutant)).toEqual([rule]);
+    expect(scenario(threeNodesWithRules(mutant))).toEqual(broken);
   });
 });
 

@@ -12,7 +12,7 @@ import { encodeRequest } from '#services/client/session/encoded-request.js';
 import type { EncodedRequest } from '#services/client/session/session-types.js';
 import { describeReport } from '#services/node/replica.js';
 import { ROUTER_RULES } from '#services/proxy/router.js';
-import { worldRules } from '../mutants/bugs/wrong.js';
+import { worldRules } from '../mutants/catalogue/mutation.js';
 import { OTHER_PROXY, PROXY, ScriptedCluster } from './testing/scripted-cluster.js';
 
 type Result = () => Reply | undefined;
@@ -73,7 +73,7 @@ const assuming = (replace: (follower: ReadEvidence) => Partial<ReadEvidence>) =>
 describe.each([
   {
     name: 'the follower has missed a write of a second proxy',
-    planted: assuming(({ index }) => ({ index })),
+    mutant: assuming(({ index }) => ({ index })),
     play: (cluster: ScriptedCluster): void => {
       cluster.isolate(2);
       put(cluster, 'new');
@@ -81,7 +81,7 @@ describe.each([
   },
   {
     name: 'the follower has missed a revoked right, which makes no revision',
-    planted: assuming(({ index }) => ({ index })),
+    mutant: assuming(({ index }) => ({ index })),
     expected: 'permission-denied',
     play: (cluster: ScriptedCluster): void => {
       enableAuth(cluster);
@@ -93,7 +93,7 @@ describe.each([
   },
   {
     name: 'the leader is deposed and replaced, and does not know it',
-    planted: assuming(({ term }) => ({ term })),
+    mutant: assuming(({ term }) => ({ term })),
     play: (cluster: ScriptedCluster): void => {
       cluster.isolate(1);
       cluster.elect(3);
@@ -105,7 +105,7 @@ describe.each([
   },
   {
     name: 'the cluster has grown to five voters, and the other three have elected a leader',
-    planted: assuming(() => ({ voters: [1, 2, 3] })),
+    mutant: assuming(() => ({ voters: [1, 2, 3] })),
     play: (cluster: ScriptedCluster): void => {
       addVoter(cluster, 1, 4);
       addVoter(cluster, 1, 5);
@@ -116,7 +116,7 @@ describe.each([
   },
   {
     name: 'the follower has become a learner, and the other two voters have elected a leader',
-    planted: assuming(() => ({ voters: [1, 2, 3] })),
+    mutant: assuming(() => ({ voters: [1, 2, 3] })),
     play: (cluster: ScriptedCluster): void => {
       addVoter(cluster, 1, 4);
       cluster.changeMembers(1, 'remove', 2);
@@ -128,7 +128,7 @@ describe.each([
   },
   {
     name: 'a new leader does not know yet that the last write is committed',
-    planted: worldRules({ core: { mayAnswerReads: () => true } }),
+    mutant: worldRules({ core: { mayAnswerReads: () => true } }),
     play: (cluster: ScriptedCluster): void => {
       const { lastIndex } = cluster.node(3).raft;
       const hasEntry = () => cluster.node(3).raft.lastIndex > lastIndex;
@@ -141,14 +141,14 @@ describe.each([
   },
   {
     name: 'the answer to a ping from before the write is still on its way',
-    planted: worldRules({ router: { maySharePing: () => true } }),
+    mutant: worldRules({ router: { maySharePing: () => true } }),
     play: (cluster: ScriptedCluster): void => {
       cluster.isDelayed = ({ from, to }) => from === 1 && (to === PROXY || to === 3);
       get(cluster);
       put(cluster, 'new');
     },
   },
-])('$name', ({ planted, play, expected = 'new' }) => {
+])('$name', ({ mutant, play, expected = 'new' }) => {
   function readAfterScenario(cluster: ScriptedCluster): string | undefined {
     put(cluster, 'old');
     play(cluster);
@@ -159,8 +159,8 @@ describe.each([
     expect(readAfterScenario(new ScriptedCluster())).toBe(expected);
   });
 
-  test('planted: without the condition, the read is stale', () => {
-    expect(readAfterScenario(new ScriptedCluster(planted))).toBe('old');
+  test('mutant: without the condition, the read is stale', () => {
+    expect(readAfterScenario(new ScriptedCluster(mutant))).toBe('old');
   });
 });
 

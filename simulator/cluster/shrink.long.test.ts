@@ -38,7 +38,7 @@ function findFailingPlan(): Plan {
     const { failure } = runPlan(plan, { wire, rules });
     if (failure !== null && plan.strikes.some(({ at }) => at > failure.at)) return plan;
   }
-  throw new Error('no seed shows the wrong rule');
+  throw new Error('no seed shows the mutant');
 }
 
 test('a failing run is shrunk to a short one, which fails in the same way', () => {

@@ -123,7 +123,7 @@ export class StorageHarness {
     this.#waiting = this.#waiting.filter((one) => one !== next);
     this.#now = Math.max(this.#now, next.at);
     this.events.push(...this.storage.complete(next.completion, this.#now));
-    // A test of a wrong rule expects its own symptom.
+    // A test of a mutant expects its own symptom.
     if (this.#options.rules === undefined) this.storage.checkInvariants();
     return true;
   }

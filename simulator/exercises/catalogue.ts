@@ -4,7 +4,7 @@
  */
 import { NodeRole, RequestKind } from '#core/envelope/frames.js';
 import type { TrackedNode } from '#services/proxy/health.js';
-import type { Wrong } from '../mutants/bugs/wrong.js';
+import type { Mutation } from '../mutants/catalogue/mutation.js';
 
 export type Answer = boolean | number | null;
 
@@ -19,7 +19,7 @@ export interface Exercise {
   /** The function that the student's file must export. */
   readonly functionName: string;
   /** Returns only the rules that the function replaces. `worldRules` adds the others. */
-  readonly rules: (ask: Ask) => Wrong;
+  readonly rules: (ask: Ask) => Mutation;
 }
 
 const BOOLEAN = [true, false];

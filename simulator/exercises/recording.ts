@@ -4,7 +4,7 @@
  * and the dashboard runs no foreign code.
  */
 import type { WorldRules } from '../cluster/index.js';
-import { worldRules, type Wrong } from '../mutants/bugs/wrong.js';
+import { worldRules, type Mutation } from '../mutants/catalogue/mutation.js';
 import {
   EXERCISES,
   isExerciseName,
@@ -46,7 +46,7 @@ export class Recording {
  * Adds production's other rules to a student's. The ignored properties only repeat a rule of production, so they would
  * give the answer away. A student's rule fails if it does harm, and not if it differs.
  */
-export function exerciseRules(replaced: Wrong): WorldRules {
+export function exerciseRules(replaced: Mutation): WorldRules {
   const ignoredProperties = ['commit of the own term', 'elected by a majority', 'one vote a term'];
   return { ...worldRules(replaced), ignoredProperties };
 }
@@ -66,7 +66,7 @@ export function replayRules(text: string): WorldRules {
     if (answer === undefined) throw new NotRecorded();
     return answer;
   };
-  const replaced: Wrong = EXERCISES[name].rules(ask);
+  const replaced: Mutation = EXERCISES[name].rules(ask);
   for (const [tableName, table] of Object.entries(replaced as Tables)) {
     const [production] = Object.values(worldRules({ [tableName]: {} }) as Tables);
     for (const [ruleName, rule] of Object.entries(table)) {

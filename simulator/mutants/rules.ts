@@ -1,4 +1,4 @@
-/** Combines the wrong rules of mutants into tables for a whole world. Lessons and the playground use them. */
+/** Combines the rules of mutants into tables for a whole world. Lessons and the playground use them. */
 import { SESSION_RULES } from '#services/client/session/session.js';
 import { DETECTOR_RULES } from '#core/failure-detector/index.js';
 import { productionRules } from '#core/kv/index.js';
@@ -9,9 +9,9 @@ import { RULES, type Rules } from '#core/raft/index.js';
 import type { WorldRules } from '../cluster/index.js';
 import { RULES as STORAGE_RULES } from '#core/storage/index.js';
 import { isRecording, replayRules } from '../exercises/recording.js';
-import type { Mutant, Hunt } from './bug.js';
-import { mutantNamed, MUTANTS } from './bugs/index.js';
-import type { Wrong } from './bugs/wrong.js';
+import type { Mutant, Hunt } from './mutant.js';
+import { mutantNamed, MUTANTS } from './catalogue/index.js';
+import type { Mutation } from './catalogue/mutation.js';
 
 /** The name of each mutant, and what it does wrong. */
 export const RULES_OFF: readonly Pick<Mutant, 'name' | 'what' | 'rule'>[] = MUTANTS;
@@ -25,9 +25,9 @@ export function rulesOf(names: readonly string[]): WorldRules {
   if (names.length === 1 && isRecording(first)) return replayRules(first);
   const hunts = names.map((name) => mutantNamed(name).hunt);
   const [stateOf] = hunts.flatMap((hunt) => (hunt.by === 'simulator' && hunt.rules.stateOf) || []);
-  const wrong = hunts.map((hunt) => wrongOf(hunt, 0));
+  const mutations = hunts.map((hunt) => mutationOf(hunt, 0));
   const coreOf = (node: number): Rules => {
-    return { ...RULES, ...merged(hunts.map((hunt) => wrongOf(hunt, node).core)) };
+    return { ...RULES, ...merged(hunts.map((hunt) => mutationOf(hunt, node).core)) };
   };
   // This also checks at once that no two mutants replace the same rule.
   const isCoreSound = Object.entries(coreOf(0)).every(
@@ -36,28 +36,28 @@ export function rulesOf(names: readonly string[]): WorldRules {
   return {
     ...(!isCoreSound && { raftOf: coreOf }),
     ...(stateOf && { stateOf }),
-    ...table('detector', DETECTOR_RULES, wrong),
-    ...table('state', productionRules, wrong),
-    ...table('node', NODE_RULES, wrong),
-    ...table('storage', STORAGE_RULES, wrong),
-    ...table('router', ROUTER_RULES, wrong),
-    ...table('identity', IDENTITY_RULES, wrong),
-    ...table('session', SESSION_RULES, wrong),
+    ...table('detector', DETECTOR_RULES, mutations),
+    ...table('state', productionRules, mutations),
+    ...table('node', NODE_RULES, mutations),
+    ...table('storage', STORAGE_RULES, mutations),
+    ...table('router', ROUTER_RULES, mutations),
+    ...table('identity', IDENTITY_RULES, mutations),
+    ...table('session', SESSION_RULES, mutations),
   };
 }
 
-function table<Name extends Exclude<keyof Wrong, 'core'>, Rules extends object>(
+function table<Name extends Exclude<keyof Mutation, 'core'>, Rules extends object>(
   name: Name,
   production: Rules,
-  wrong: readonly Wrong[],
+  mutations: readonly Mutation[],
 ): Partial<Record<Name, Rules>> {
-  const replaced = merged<object>(wrong.map((one) => one[name]));
+  const replaced = merged<object>(mutations.map((one) => one[name]));
   if (Object.keys(replaced).length === 0) return {};
   return { [name]: { ...production, ...replaced } } as Record<Name, Rules>;
 }
 
 /** Returns only the rules that the mutant replaces. */
-function wrongOf(hunt: Hunt, node: number): Wrong {
+function mutationOf(hunt: Hunt, node: number): Mutation {
   switch (hunt.by) {
     case 'small world':
       return { core: hunt.rules(node) };
@@ -94,7 +94,7 @@ function merged<Rules extends object>(
   for (const replaced of tables) {
     const twice = Object.keys(replaced ?? {}).find((name) => name in all);
     if (twice !== undefined)
-      throw new RangeError(`two of these bugs replace the rule ${twice}: take one of them`);
+      throw new RangeError(`two of these mutants replace the rule ${twice}: take one of them`);
     Object.assign(all, replaced);
   }
   return all;

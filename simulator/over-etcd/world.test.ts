@@ -16,7 +16,7 @@ test('in front of etcd, no write and no event is repeated, lost or wrong', () =>
   expect(EVENTS.filter((event) => !seen.has(event))).toEqual([]);
 });
 
-test('planted: a serializable read that goes back in time is found', () => {
+test('mutant: a serializable read that goes back in time is found', () => {
   const rules = { ...ROUTER_RULES, isTooOld: () => false };
   const violations = [1, 2, 3, 4, 5].map((seed) =>
     runOverEtcd(seed, { wire: etcdWire, note: () => undefined, rules }),

@@ -19,7 +19,7 @@ export interface Fork {
   /** The node that was the leader, if there was one. */
   readonly formerLeader: NodeId | null;
   /** Writes the node's files to its simulated disk. */
-  plant(node: SimulatedNode): void;
+  copyFilesTo(node: SimulatedNode): void;
   isDown(node: SimulatedNode): boolean;
 }
 
@@ -44,9 +44,9 @@ export function fork(files: readonly ForkedNode[], seed: number): Fork {
     membership: findMembership(newest, files),
     commitIndex: newest.commitIndex,
     formerLeader: formerLeader === undefined ? null : nodeId(formerLeader.node),
-    plant: (node) => {
+    copyFilesTo: (node) => {
       for (const { path, text } of directories.get(node.id) ?? [])
-        node.disk.plant(path, encoder.encode(text));
+        node.disk.setFile(path, encoder.encode(text));
     },
     isDown: ({ id }) => down.some(({ node }) => node === id),
   };
@@ -78,7 +78,7 @@ function recoverOrThrow(member: ForkedNode, clusterId: string, seed: number): Re
 
 function recover({ node, name, files }: ForkedNode, clusterId: string, seed: number) {
   const disk = new SimulatedDisk(new Random(seed), { complete: () => undefined, now: () => 0 });
-  for (const { path, text } of files) disk.plant(path, encoder.encode(text));
+  for (const { path, text } of files) disk.setFile(path, encoder.encode(text));
   return disk.runStart(Storage.recover({ clusterId, nodeId: nodeId(node), name }));
 }
 

@@ -29,7 +29,7 @@ import type {
 import { checkAction, checkStart } from './validation.js';
 import { PlaygroundWorld } from './world.js';
 
-/** Finds mutants (deliberately wrong rules of the protocol) by name. Throws a RangeError for an unknown name. */
+/** Finds mutants by name. Throws a RangeError for an unknown name. */
 export type ResolveRules = (rulesOff: readonly string[]) => WorldRules;
 
 export interface DataFile {
@@ -240,5 +240,5 @@ function validate(action: Action): Action | string {
 }
 
 function refuseRules(rulesOff: readonly string[]): WorldRules {
-  throw new RangeError(`no table of wrong rules was given: ${rulesOff.join(', ')}`);
+  throw new RangeError(`no table of mutants was given: ${rulesOff.join(', ')}`);
 }

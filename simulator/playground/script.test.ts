@@ -79,6 +79,6 @@ test.each<[unknown, RegExp]>([
   expect(playground.script.actions).toEqual([]);
 });
 
-test('wrong rules need a table of them', () => {
-  expect(() => new Playground(SCRIPT.start)).toThrow(/no table of wrong rules was given: x/);
+test('mutants need a table of them', () => {
+  expect(() => new Playground(SCRIPT.start)).toThrow(/no table of mutants was given: x/);
 });

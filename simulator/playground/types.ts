@@ -36,7 +36,7 @@ export interface Start {
   readonly diskMs?: number;
   /** The mean delay of a message, ms. It varies by one tenth. */
   readonly linkMs?: number;
-  /** The names of mutants: deliberately wrong rules that replace those of the protocol. */
+  /** The names of mutants, which replace rules of the protocol. */
   readonly rulesOff?: readonly string[];
   /** The data of all members of a running cluster. `nodes` must be their number. */
   readonly files?: readonly ForkedNode[];

@@ -291,7 +291,7 @@ export class PlaygroundWorld extends Simulation<WorldEvent> {
   private begin(forked: Fork | null): void {
     for (const node of this.nodes) {
       node.inService = true;
-      forked?.plant(node);
+      forked?.copyFilesTo(node);
     }
     this.proxy.start();
     for (const node of this.nodes) {

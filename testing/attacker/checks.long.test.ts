@@ -1,4 +1,4 @@
-/** Each check of the attacker finds a fault that is planted in a real cluster. */
+/** Each check of the attacker finds a fault that is injected in a real cluster. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -39,7 +39,7 @@ const key = (text: string): { key: Buffer } => ({ key: Buffer.from(text) });
 const textOf = (violation: Violation | null): string =>
   violation === null ? 'none' : `${violation.check}: ${violation.message}`;
 
-/** The tests share a cluster. Each repairs its fault, or plants one that is reported before those of earlier tests. */
+/** The tests share a cluster. Each repairs its fault, or injects one that is reported before those of earlier tests. */
 describe('the attacker', () => {
   let scene: Scene;
   const random = new Random(1);
@@ -216,7 +216,7 @@ describe('the attacker', () => {
     ],
     [
       'a new role',
-      () => call('Auth/RoleAdd', { name: 'planted' }).then(check),
+      () => call('Auth/RoleAdd', { name: 'injected' }).then(check),
       /^rights: the users and roles changed/,
     ],
     [
@@ -233,8 +233,8 @@ describe('the attacker', () => {
 
   test.each(steps)(
     'finds %s',
-    async (_what, plant, expected) => {
-      expect(await plant()).toMatch(expected);
+    async (_what, inject, expected) => {
+      expect(await inject()).toMatch(expected);
     },
     TEST_MS,
   );

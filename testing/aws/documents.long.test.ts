@@ -8,7 +8,7 @@ test('every command that touches the files of a service works for a user with su
   expect(forHosts.map(textOf).flatMap(failingCommands)).toEqual([]);
 });
 
-test('planted: no sudo, or a pattern, a redirection or cd that the shell of the user would need to handle', () => {
+test('mutant: no sudo, or a pattern, a redirection or cd that the shell of the user would need to handle', () => {
   const wrong = [
     'cat /var/lib/relevo/data/keys.txt',
     'sudo cat /var/lib/relevo/data/log/*',

@@ -1,4 +1,4 @@
-/** Static checks of the scripts and the units. Each checker must find a planted mistake. */
+/** Static checks of the scripts and the units. Each checker must also find the mistake in a mutant. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -12,12 +12,12 @@ const UNITS = join(INSTANCE, 'systemd');
 
 const withProgram = (name: string) => needs(name, spawnSync(name, ['--version']).status === 0);
 
-let planted: string;
+let mutants: string;
 beforeEach(() => {
-  planted = mkdtempSync(join(tmpdir(), 'relevo-planted-'));
+  mutants = mkdtempSync(join(tmpdir(), 'relevo-mutants-'));
 });
 afterEach(() => {
-  rmSync(planted, { recursive: true, force: true });
+  rmSync(mutants, { recursive: true, force: true });
 });
 
 withProgram('shellcheck')('shell', () => {
@@ -35,7 +35,7 @@ withProgram('shellcheck')('shell', () => {
   });
 
   test('an unquoted variable is found', () => {
-    const script = join(planted, 'wrong.sh');
+    const script = join(mutants, 'wrong.sh');
     writeFileSync(script, '#!/usr/bin/env bash\nrm -rf $1/data\n');
     assert.match(shellcheck(script), /SC2086/);
   });
@@ -47,11 +47,11 @@ withProgram('systemd-analyze')('units', () => {
   });
 
   test('a wrong key is found, although the checker exits with 0', () => {
-    cpSync(UNITS, planted, { recursive: true });
-    const unit = join(planted, 'relevo-node.service');
+    cpSync(UNITS, mutants, { recursive: true });
+    const unit = join(mutants, 'relevo-node.service');
     const text = readFileSync(unit, 'utf8');
     writeFileSync(unit, text.replace('RestartSec=', 'RestartSeconds='));
-    assert.match(verifyUnits(planted), /RestartSeconds/);
+    assert.match(verifyUnits(mutants), /RestartSeconds/);
   });
 
   const services = files(UNITS).filter((file) => file.endsWith('.service'));
@@ -62,7 +62,7 @@ withProgram('systemd-analyze')('units', () => {
   });
 
   test('a more exposed service is found', () => {
-    const unit = join(planted, 'relevo-node.service');
+    const unit = join(mutants, 'relevo-node.service');
     const [node = ''] = services.filter((file) => file.endsWith('relevo-node.service'));
     const text = readFileSync(node, 'utf8').replaceAll(/^(?:Protect|Restrict|System).*\n/gm, '');
     writeFileSync(unit, text);

@@ -90,7 +90,7 @@ export function testLessons(): void {
   );
 
   fullSizeTest(
-    'a wrong rule fails step by step, and holds with its rule on; in three languages',
+    'a mutant fails step by step, and holds with its rule on; in three languages',
     async () => {
       const watched = await live();
       await watched.showDetails();

@@ -1,4 +1,4 @@
-/** The comparison itself: equal systems have no differences, and a planted bug is found and cut down. */
+/** The comparison itself: equal systems have no differences, and a mutant is found and cut down. */
 import { seeds } from '../jest/seed.js';
 import { needsEtcd, ownEtcd } from '../end-to-end/etcd-fixture.js';
 import { afterTest } from '../end-to-end/fixture.js';

@@ -145,7 +145,7 @@ class CrashRun {
       return;
     }
     this.#user?.hear(this.#storage?.complete(completion, this.#user.now) ?? []);
-    // A wrong rule must show in what a crash leaves.
+    // A mutant must show in what a crash leaves.
     if (this.#rules === RULES) this.#storage?.checkInvariants();
     this.#look(false);
   }

@@ -1,13 +1,13 @@
 /**
  * Rules 19, 20, 32: checks the states that a power cut may leave. Each script runs in one order of the lanes.
- * `npm run test:long -- storage-check states` adds other orders and random histories, and testing/planted-bugs/ shows that
- * wrong rules are found.
+ * `npm run test:long -- storage-check states` adds other orders and random histories, and testing/mutation/ shows that
+ * mutants are found.
  */
 import { IS_FULL_SIZE } from '../jest/size.js';
 import { crashRun } from './crash-run.js';
 import { historyOf, SCRIPT_NAMES } from './histories.js';
 
-/** testing/planted-bugs/ runs the beginnings of `append`, `vote` and `rotate` with the production rules. */
+/** testing/mutation/ runs the beginnings of `append`, `vote` and `rotate` with the production rules. */
 const IN_CI = ['initialise', 'truncate', 'snapshot', 'intake', 'kills'];
 const HISTORIES = (IS_FULL_SIZE ? SCRIPT_NAMES : IN_CI).map((name) =>
   historyOf(SCRIPT_NAMES.indexOf(name)),

@@ -29,8 +29,8 @@ export type CutReport =
   | { readonly type: 'snapshot-saved'; readonly index: number };
 
 /** Rules that a writer can break on purpose, to prove that a power cut reveals it. */
-export const PLANTED = ['syncsBeforeReporting', 'syncsDirectory'] as const;
-export type Planted = (typeof PLANTED)[number];
+export const MUTANTS = ['syncsBeforeReporting', 'syncsDirectory'] as const;
+export type Mutant = (typeof MUTANTS)[number];
 
 /** Every 40th entry is a snapshot's marker. */
 export const MARKER_EVERY = 40;

@@ -1,5 +1,5 @@
 /**
- * cut-writer DIRECTORY SEED [PLANTED]: a process that uses the production storage on the production disk until it is
+ * cut-writer DIRECTORY SEED [MUTANTS]: a process that uses the production storage on the production disk until it is
  * killed. It prints its requests, and what the storage has promised.
  */
 import { writeSync } from 'node:fs';
@@ -17,7 +17,7 @@ import { makeDataDirectory } from '#services/node/process/files/data-directory.j
 import { FileDisk } from '#services/node/process/disk.js';
 import { Random } from '#simulator/cluster/random.js';
 import { recoverWithLines, type RecoveredWithLines } from '#simulator/cluster/storage-harness.js';
-import { entryOf, MARKER_EVERY, PLANTED, stateOf, voteOf, type CutReport } from './cut-report.js';
+import { entryOf, MARKER_EVERY, MUTANTS, stateOf, voteOf, type CutReport } from './cut-report.js';
 
 const EXPECT = { clusterId: 'a1b2c3d4', nodeId: nodeId(1), name: 'ada' };
 const IDENTITY = { ...EXPECT, format: 1, storeId: '5566', voters: [], askedToLead: false };
@@ -224,6 +224,6 @@ function faultOf({ base, entries, vote, snapshot, stateLines }: RecoveredWithLin
 const [directory, seed, broken = ''] = process.argv.slice(2);
 if (directory === undefined || seed === undefined) throw new Error('cut-writer DIRECTORY SEED');
 await makeDataDirectory(directory);
-const planted = PLANTED.find((name) => name === broken);
-const rules = planted === undefined ? RULES : { ...RULES, [planted]: () => false };
+const mutant = MUTANTS.find((name) => name === broken);
+const rules = mutant === undefined ? RULES : { ...RULES, [mutant]: () => false };
 await new Writer(directory, Number(seed), rules).start();

@@ -1,7 +1,7 @@
 /**
  * `cuts`: a writer writes on ext4 until the power of the file system is cut. The writer is killed just before, or still
  * runs. The next writer must find everything that was acknowledged. In a third of the cycles, the writer was also
- * killed and restarted before. Storages with planted bugs run first, and must lose something. Otherwise the cuts on
+ * killed and restarted before. Storages with mutants run first, and must lose something. Otherwise the cuts on
  * this machine would prove nothing.
  */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
@@ -14,7 +14,7 @@ import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { Random } from '#simulator/cluster/random.js';
 import { CutLedger } from './cut-ledger.js';
-import { PLANTED, type CutReport, type Planted } from './cut-report.js';
+import { MUTANTS, type CutReport, type Mutant } from './cut-report.js';
 import { hasOwnMounts, runWithOwnMounts } from './mount-namespace.js';
 import { PoweredDisk, PowerFailed, whyNoPower } from './power.js';
 
@@ -23,7 +23,7 @@ const WRITER_SOURCE = fileURLToPath(new URL('./cut-writer.js', import.meta.url))
 const REQUIRE = "import { createRequire } from 'node:module'; const require = createRequire('/');";
 /** After this many cycles, a new file system is made, with a first start. */
 const CYCLES_PER_DISK = 10;
-/** A planted bug must be found within this many cuts. */
+/** A mutant must be found within this many cuts. */
 const CONTROL_CYCLES_MAX = 100;
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
@@ -80,7 +80,7 @@ class Cuts {
   readonly #writer: string;
   readonly #random: Random;
   readonly #options: CutOptions;
-  #planted: Planted | null = null;
+  #mutant: Mutant | null = null;
   #ledger = new CutLedger();
   #ledgers: CutLedger[] = [];
   #mounts = new Map<string, number>();
@@ -98,10 +98,10 @@ class Cuts {
   async run(): Promise<number> {
     const begun = performance.now();
     const controls: string[] = [];
-    for (const planted of PLANTED) {
-      const cycles = await this.#control(planted);
-      if (cycles === null) return notRun(`${planted}: ${CONTROL_CYCLES_MAX} cuts lost nothing`);
-      controls.push(`${planted} after ${cycles}`);
+    for (const mutant of MUTANTS) {
+      const cycles = await this.#control(mutant);
+      if (cycles === null) return notRun(`${mutant}: ${CONTROL_CYCLES_MAX} cuts lost nothing`);
+      controls.push(`${mutant} after ${cycles}`);
     }
     this.#forget();
     const stop = new AbortController();
@@ -121,20 +121,20 @@ class Cuts {
     return 0;
   }
 
-  /** Returns the number of cuts until the planted bug was found; null if it was not. */
-  async #control(planted: Planted): Promise<number | null> {
-    this.#planted = planted;
+  /** Returns the number of cuts until the mutant was found; null if it was not. */
+  async #control(mutant: Mutant): Promise<number | null> {
+    this.#mutant = mutant;
     for (let cycle = 0; cycle < CONTROL_CYCLES_MAX; cycle++) {
       const fault = (await this.#cycle(0, true)) ?? (await this.#read());
       if (fault === null) continue;
-      console.error(`planted: ${planted}; seen: ${fault}`);
+      console.error(`mutant: ${mutant}; seen: ${fault}`);
       return cycle + 1;
     }
     return null;
   }
 
   #forget(): void {
-    this.#planted = null;
+    this.#mutant = null;
     this.#ledgers = [];
     this.#mounts = new Map();
     this.#lives = 0;
@@ -184,7 +184,7 @@ class Cuts {
     this.#ledger.isDeaf = false;
     const directory = join(this.#disk.folder, 'relevo', 'data', 'ada');
     const seed = String(this.#random.bits());
-    const writer = spawn(process.execPath, [this.#writer, directory, seed, this.#planted ?? ''], {
+    const writer = spawn(process.execPath, [this.#writer, directory, seed, this.#mutant ?? ''], {
       // Its errors are expected when its disk fails.
       stdio: ['ignore', 'pipe', cutsAlive ? 'ignore' : 'inherit'],
     });
@@ -220,7 +220,7 @@ class Cuts {
       `${sum((one) => one.snapshots)} snapshots acknowledged, ${sum((one) => one.truncations)} conflicts cut, ` +
       `${sum((one) => one.repaired)} of ${this.#lives} starts repaired something; ` +
       `${sum((one) => one.compared)} entries compared, 0 acknowledged entries lost; ` +
-      `planted bugs seen: ${controls.join(', ')}; ${seconds.toFixed(0)} s`
+      `mutants seen: ${controls.join(', ')}; ${seconds.toFixed(0)} s`
     );
   }
 }

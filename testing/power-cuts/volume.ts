@@ -33,9 +33,9 @@ export class Volume {
     const volume = new Volume();
     for (const [path, bytes] of files) {
       if (path.includes('/')) volume.#directories.add(parentOf(path));
-      if (!path.endsWith('/')) volume.#disk.plant(path, bytes);
+      if (!path.endsWith('/')) volume.#disk.setFile(path, bytes);
     }
-    for (const path of volume.#directories) volume.#disk.plant(path, EMPTY);
+    for (const path of volume.#directories) volume.#disk.setFile(path, EMPTY);
     return volume;
   }
 

@@ -1,5 +1,6 @@
 /**
- * The linter finds each planted mistake. A wrong pattern in its configuration would switch a rule off without an error.
+ * The linter finds the mistake in each sample. A wrong pattern in its configuration would switch a rule off without an
+ * error.
  */
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

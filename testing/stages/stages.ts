@@ -30,7 +30,7 @@ const NEWEST_ETCD = 'results/etcd-clients/go/bin/etcd';
 const API_SERVER = 'results/kubernetes/kube-apiserver';
 
 /** The long tests in these folders only compute. Those of the simulator's command have time limits. */
-const COMPUTING = '(^|/)(simulator(?!/cluster/cli)|testing/(planted-bugs|power-cuts))/';
+const COMPUTING = '(^|/)(simulator(?!/cluster/cli)|testing/(mutation|power-cuts))/';
 const OTHER_LONG_TESTS = `.long.test.ts --testPathIgnorePatterns '${COMPUTING}'`;
 /** In the background, a test may wait for a processor for many minutes. */
 const COMPUTING_TESTS = `'${COMPUTING}.*.long.test.ts' --maxWorkers=1 --testTimeout=3600000`;
@@ -179,7 +179,8 @@ const INSTALLATION = [
 ];
 
 /**
- * For `npm run test:long`, before a release. It is sized for about two hours on two cores, and tries new seeds in each run.
+ * For `npm run test:long`, before a release. It is sized for about two hours on two cores, and tries new seeds in each
+ * run.
  */
 export const FULL_RUN: Plan = {
   foreground: [

@@ -1,4 +1,4 @@
-/** Runs every scenario in the simulator: with its wrong rule, if it has one, and with the production rules. */
+/** Runs every scenario in the simulator: with its mutant, if it has one, and with the production rules. */
 import { createHash } from 'node:crypto';
 import { RULES_OFF, rulesOf } from '#simulator/mutants/rules.js';
 import {
@@ -92,7 +92,7 @@ describe('R65 the scenarios', () => {
   });
 });
 
-describe('R64 each wrong rule', () => {
+describe('R64 each mutant', () => {
   const wrong = lessons.filter(({ scenario }) => scenario.rule !== null);
 
   test.each(wrong.map(({ scenario }) => [scenario.name, scenario] as const))(

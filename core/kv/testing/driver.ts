@@ -63,7 +63,7 @@ export const EVERYTHING: KeyRange = { key: '\0', end: '\0' };
 
 export class Driver {
   store: Store;
-  /** A test of a wrong rule expects its own symptom, so it gets no recounts. */
+  /** A test of a mutant expects its own symptom, so it gets no recounts. */
   readonly #hasOwnRules: boolean;
 
   constructor(store: Store | StateRules = new Store()) {

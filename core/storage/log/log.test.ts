@@ -286,7 +286,7 @@ test('a log that ends at a marker goes on in the empty segment behind it', () =>
   const path = segmentPath(11);
   const segment = bench.disk.files().find(([name]) => name === path)?.[1] ?? new Uint8Array(0);
   // The power failed after the segment's header, and before its first entry.
-  bench.disk.plant(path, segment.slice(0, segment.indexOf(10) + 1));
+  bench.disk.setFile(path, segment.slice(0, segment.indexOf(10) + 1));
   expect(bench.start().entries.at(-1)?.index).toBe(10);
 
   bench.storage.append(commands(11, 2));

@@ -35,8 +35,8 @@ test('a half-made directory is blank, and is made again', () => {
   const bench = new StorageHarness(11);
   bench.start();
   bench.kill();
-  bench.disk.plant('identity.json', null);
-  bench.disk.plant('identity.json.tmp', encoder.encode('{"iden'));
+  bench.disk.setFile('identity.json', null);
+  bench.disk.setFile('identity.json.tmp', encoder.encode('{"iden'));
 
   expect(bench.recover()).toMatchObject({ code: 'blank' });
   expect(bench.start().entries).toEqual([]);
@@ -53,9 +53,9 @@ test.each([
     const bench = new StorageHarness(11);
     bench.start();
     bench.kill();
-    bench.disk.plant('identity.json', null);
+    bench.disk.setFile('identity.json', null);
     const header = new TextDecoder().decode(bench.file(LOG));
-    bench.disk.plant(LOG, encoder.encode(header + left));
+    bench.disk.setFile(LOG, encoder.encode(header + left));
 
     expect(bench.recover()).toMatchObject({ code: 'blank' });
     expect(bench.start().entries).toEqual([]);
@@ -64,9 +64,9 @@ test.each([
 
 test('a log that holds an entry is damage without identity.json, whatever stands before it', () => {
   const bench = written();
-  bench.disk.plant('identity.json', null);
+  bench.disk.setFile('identity.json', null);
   const log = new TextDecoder().decode(bench.file(LOG));
-  bench.disk.plant(LOG, encoder.encode(log.replace('}\n', '}\n\0\n')));
+  bench.disk.setFile(LOG, encoder.encode(log.replace('}\n', '}\n\0\n')));
 
   expect(bench.recover()).toMatchObject({
     code: 'damaged',

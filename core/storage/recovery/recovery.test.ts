@@ -157,7 +157,7 @@ test('rule 41: an unsynced tail of which a later page survived without an earlie
 test('what is cut is kept in quarantine with the reason', () => {
   const bench = written();
   const tail = '{"index":10,"te';
-  bench.disk.plant(LOG, encoder.encode(bench.text(LOG) + tail));
+  bench.disk.setFile(LOG, encoder.encode(bench.text(LOG) + tail));
 
   bench.start();
 
@@ -202,7 +202,7 @@ test('a torn tail of the log that a snapshot has replaced is no damage', () => {
   expect(found).toMatchObject({ base: { index: 10 }, commitIndex: 12 });
   expect(JSON.stringify(found)).toContain('the snapshot replaces it');
   // Without its snapshot, the same is a hole.
-  bench.disk.plant('snapshots/00000000000000000010.jsonl', null);
+  bench.disk.setFile('snapshots/00000000000000000010.jsonl', null);
   expect(withFile(bench, segmentPath(1), torn).found).toMatchObject({ code: 'damaged' });
 });
 

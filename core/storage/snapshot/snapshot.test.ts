@@ -375,8 +375,8 @@ test('a damaged newest snapshot with an older one and the whole log is set aside
   bench.storage.beginSnapshot(marker, { next: () => null, close: () => undefined });
   bench.settle();
   bench.kill();
-  bench.disk.plant(FILE, older);
-  bench.disk.plant(snapshotPath(13), new TextEncoder().encode('{"snapshot":'));
+  bench.disk.setFile(FILE, older);
+  bench.disk.setFile(snapshotPath(13), new TextEncoder().encode('{"snapshot":'));
 
   const recovered = bench.start();
 
@@ -391,7 +391,7 @@ test('a log that begins behind a missing snapshot is refused (R40)', () => {
   bench.settle();
   bench.kill();
   expect(bench.disk.files().map(([name]) => name)).not.toContain(segmentPath(1));
-  bench.disk.plant(FILE, null);
+  bench.disk.setFile(FILE, null);
 
   expect(bench.recover()).toMatchObject({
     code: 'damaged',

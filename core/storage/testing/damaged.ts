@@ -49,10 +49,10 @@ export function withFile(
   contents: Uint8Array | null,
 ): Outcome {
   const before = bench.disk.snapshot();
-  bench.disk.plant(path, contents);
-  const planted = textOf(bench);
+  bench.disk.setFile(path, contents);
+  const damaged = textOf(bench);
   const found = bench.recover();
-  const untouched = textOf(bench) === planted;
+  const untouched = textOf(bench) === damaged;
   bench.disk.restore(before);
   return { found, untouched };
 }

@@ -24,7 +24,7 @@ export interface LessonTexts {
 export interface LessonSource {
   readonly name: string;
   readonly text: string;
-  /** The deliberately wrong rule that the lesson demonstrates, or null. */
+  /** The mutant that the lesson demonstrates, or null. */
   readonly rule: { readonly name: string; readonly thenOn: boolean } | null;
   readonly texts: Readonly<Record<Language, LessonTexts>>;
   /** The user's file, encoded for an address; absent for a built-in lesson. */

@@ -11,12 +11,12 @@ describe('exactly once', () => {
     fc.assert(property, { numRuns: upTo(1_500) });
   });
 
-  const planted: [keyof SessionRules, SessionRules][] = [
+  const mutants: [keyof SessionRules, SessionRules][] = [
     ['keepsNumberWhenResent', { ...SESSION_RULES, keepsNumberWhenResent: () => false }],
     ['movesOnlyIfNeverDone', { ...SESSION_RULES, movesOnlyIfNeverDone: () => true }],
     ['staysUnknownOnceSent', { ...SESSION_RULES, staysUnknownOnceSent: () => false }],
   ];
-  test.each(planted)('the check fails if the rule `%s` is broken', (_name, rules) => {
+  test.each(mutants)('the check fails if the rule `%s` is broken', (_name, rules) => {
     const property = fc.property(steps(), (schedule) => {
       return runWorld(schedule, rules) === null;
     });

@@ -1,6 +1,6 @@
 /**
  * The safety rules that make a client's writes happen at most once. Each is a named function, so that the simulator can
- * replace a rule by a wrong rule, and prove that the checkers notice. Production always uses `SESSION_RULES`.
+ * replace a rule by a mutant, and prove that the checkers notice. Production always uses `SESSION_RULES`.
  */
 
 export interface SessionRules {

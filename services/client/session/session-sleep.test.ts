@@ -28,7 +28,7 @@ describe('after a pause of the process', () => {
     expect(written(bench)).toBe('ok');
   });
 
-  test('a planted bug that keeps the old session makes the outcome unknown', () => {
+  test('a mutant that keeps the old session makes the outcome unknown', () => {
     const bench = new Bench({}, { ...SESSION_RULES, outlivesSilence: () => true }).open();
     bench.now += 75_000;
     bench.write(1);

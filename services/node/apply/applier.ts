@@ -83,7 +83,7 @@ export class Applier {
 
   /**
    * The last index that may be applied. In production the rule returns `commitIndex`. The simulator can replace the
-   * rule to plant a bug.
+   * rule to make a mutant.
    */
   get #lastCommitted(): number {
     const { config, raft } = this.#dependencies;

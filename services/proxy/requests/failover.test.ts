@@ -259,7 +259,7 @@ describe('failover', () => {
     expect(bench.takeSent(2)).toEqual([]);
   });
 
-  test('planted: if `mayRetry` always holds, a write without a session is sent twice', () => {
+  test('mutant: if `mayRetry` always holds, a write without a session is sent twice', () => {
     const bench = new Bench([1, 2, 3], {}, { ...ROUTER_RULES, mayRetry: () => true });
     bench.elect(1);
     bench.handle({ type: 'client-opened', connection: CLIENT });

@@ -28,7 +28,7 @@ test('without --keep-going, a run ends at the first failure, and its last line h
 
 test('a seed fails if its worker throws or exits, and a new worker runs the rest', async () => {
   const { status, lines } = await simulate('--start 3 --seeds 3 --keep-going');
-  expect(lines).toContain('seed 3 fails: its worker ended: Error: a planted error');
+  expect(lines).toContain('seed 3 fails: its worker ended: Error: an injected error');
   expect(lines.slice(-2)).toEqual([expect.stringMatching(/^1 seeds,/), 'failed seeds: 3 4']);
   expect(status).toBe(1);
 });

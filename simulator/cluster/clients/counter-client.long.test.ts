@@ -1,5 +1,5 @@
-import { courseOf } from '../../mutants/bugs/courses.js';
-import { worldRules } from '../../mutants/bugs/wrong.js';
+import { courseOf } from '../../mutants/catalogue/courses.js';
+import { worldRules } from '../../mutants/catalogue/mutation.js';
 import { run } from '../index.js';
 
 const COURSE = courseOf(['crash-leader'], { counterClients: 8, diskMsMean: 10 });

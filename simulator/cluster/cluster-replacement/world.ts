@@ -212,8 +212,8 @@ export class ReplacementWorld extends Simulation<never> {
       case 'older disks': {
         const copies = new Map(this.nodes.map(({ id, disk }) => [id, disk.files()]));
         return ({ id, disk }) => {
-          for (const [path] of disk.files()) disk.plant(path, null);
-          for (const [path, data] of copies.get(id) ?? []) disk.plant(path, data);
+          for (const [path] of disk.files()) disk.setFile(path, null);
+          for (const [path, data] of copies.get(id) ?? []) disk.setFile(path, data);
         };
       }
       case 'restore': {

@@ -215,8 +215,8 @@ export class SimulatedDisk implements Disk {
   }
 
   /** Creates a durable file without a request, as an operator or a broken disk might; null removes it. */
-  plant(path: string, contents: Uint8Array | null): void {
-    this.#volume.plant(path, contents);
+  setFile(path: string, contents: Uint8Array | null): void {
+    this.#volume.setFile(path, contents);
   }
 
   snapshot(): DiskSnapshot {

@@ -70,7 +70,7 @@ export class DiskNames {
   }
 
   /** Changes a name durably, without a sync. */
-  plant(path: string, file: number | null): void {
+  setFile(path: string, file: number | null): void {
     for (const names of [this.#seen, this.#durable]) {
       if (file === null) names.delete(path);
       else names.set(path, file);

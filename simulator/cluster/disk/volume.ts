@@ -77,14 +77,14 @@ export class DiskVolume {
   }
 
   /** Creates a durable file without a request, as an operator or a broken disk might; null removes it. */
-  plant(path: string, contents: Uint8Array | null): void {
+  setFile(path: string, contents: Uint8Array | null): void {
     if (contents === null) {
-      this.names.plant(path, null);
+      this.names.setFile(path, null);
       return;
     }
     const number = this.#nextFile++;
     this.#files.set(number, new DiskFile({ durable: contents.slice(), records: [] }));
-    this.names.plant(path, number);
+    this.names.setFile(path, number);
   }
 
   /** Damages a file: replaces bytes on the disk itself. */

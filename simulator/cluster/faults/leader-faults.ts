@@ -1,4 +1,4 @@
-/** Faults that hit leaders. They create the situations in which a wrong rule shows. */
+/** Faults that hit leaders. They create the situations in which a mutant shows. */
 import type { SimulatedNode } from '../node/node.js';
 import { Random } from '../random.js';
 import { across, around, between } from './cuts.js';

@@ -77,11 +77,12 @@ function leaveDamagedSnapshot(context: FaultContext, node: SimulatedNode, random
   if (bytes === undefined || path !== snapshotPath(raft.snapshot.index)) return;
 
   context.say(`${node.name} has a damaged snapshot at entry ${index}`);
-  node.disk.plant(snapshotPath(index), bytes.slice(0, random.below(bytes.length)));
+  node.disk.setFile(snapshotPath(index), bytes.slice(0, random.below(bytes.length)));
 }
 
 /** An operator frees disk space. */
 function deleteOldSnapshots({ say }: FaultContext, leader: SimulatedNode): void {
   say(`${leader.name}: an old snapshot is deleted during its transfer`);
-  for (const index of oldSnapshotsInTransfer(leader)) leader.disk.plant(snapshotPath(index), null);
+  for (const index of oldSnapshotsInTransfer(leader))
+    leader.disk.setFile(snapshotPath(index), null);
 }

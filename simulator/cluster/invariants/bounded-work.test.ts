@@ -1,4 +1,4 @@
-/** Plants limits for one event that are too high. The simulator must find that, and name the kind of work. */
+/** Sets limits for one event that are too high. The simulator must find that, and name the kind of work. */
 import { SHARE_BYTES } from '#core/admission/fair-queue.js';
 import { productionRules } from '#core/kv/index.js';
 import { run, type PlanOverrides } from '../index.js';

@@ -1,5 +1,5 @@
 import { Replica } from '#services/node/replica.js';
-import { WRONG_CLOCKS } from '../../mutants/bugs/courses.js';
+import { WRONG_CLOCKS } from '../../mutants/catalogue/courses.js';
 import type { ReplicaMaker } from '../process.js';
 import { run } from '../run.js';
 

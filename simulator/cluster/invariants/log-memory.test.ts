@@ -23,7 +23,7 @@ const LARGE_VALUES = {
   },
 };
 
-test('planted: a node that limits the entries behind a snapshot only by their number is found', () => {
+test('mutant: a node that limits the entries behind a snapshot only by their number is found', () => {
   const { failure } = run(1, {
     ...LARGE_VALUES,
     makeReplica: (config, from, ports) =>

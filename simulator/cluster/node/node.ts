@@ -214,8 +214,8 @@ export class SimulatedNode extends Process implements PeersOwner {
   restoreOlder(files: readonly (readonly [string, Uint8Array])[], held: number): void {
     this.say('an older copy of its directory is put back');
     const isKept = (path: string): boolean => path === 'vote.json' || path === 'identity.json';
-    for (const [path] of this.disk.files()) if (!isKept(path)) this.disk.plant(path, null);
-    for (const [path, data] of files) if (!isKept(path)) this.disk.plant(path, data);
+    for (const [path] of this.disk.files()) if (!isKept(path)) this.disk.setFile(path, null);
+    for (const [path, data] of files) if (!isKept(path)) this.disk.setFile(path, data);
     this.lost = held;
   }
 
@@ -249,7 +249,7 @@ export class SimulatedNode extends Process implements PeersOwner {
 
   override checkInvariants(): void {
     this.streams?.checkInvariants(this.clientStreams);
-    // A test of a wrong rule expects its own symptom.
+    // A test of a mutant expects its own symptom.
     if (Object.keys(this.world.rules).length === 0) this.replica?.checkInvariants();
   }
 

@@ -14,7 +14,7 @@ export interface ClusterSpec {
   readonly electionMs: readonly (number | null)[];
 }
 
-/** A mutant: a wrong rule that replaces one of the protocol's rules. */
+/** A mutant: a faulty replacement for one of the protocol's rules. */
 export interface RuleSpec {
   readonly name: string;
   /** Run the same steps again with the correct rule. */

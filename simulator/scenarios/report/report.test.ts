@@ -73,7 +73,7 @@ describe('R67 the report of a run', () => {
     expect(renderHtml(failed)).toContain('<tr class="failed">');
   });
 
-  test('has both runs of a scenario with a wrong rule', () => {
+  test('has both runs of a scenario with a mutant', () => {
     const both = renderMarkdown(evidenceOf('two-votes'));
     expect(both).toContain('## Rule off `two-votes-in-a-term`: passed');
     expect(both).toContain('## Rule on: passed');

@@ -13,7 +13,7 @@ export interface Report {
   readonly stage: 'simulator' | 'processes';
   /** Lines that describe the host, the versions and the date. */
   readonly environment: readonly string[];
-  /** The runs in their order. If the scenario has a wrong rule, the run with it comes first. */
+  /** The runs in their order. If the scenario has a mutant, the run with it comes first. */
   readonly runs: readonly ScenarioRunRecord[];
 }
 

@@ -34,7 +34,7 @@ const LOG_CELLS = 1_000;
 const SNAPSHOT_FILE = /^snapshots\/\d+\.jsonl$/;
 
 export interface PlaygroundStageOptions {
-  /** Finds mutants (deliberately wrong rules) by name. */
+  /** Finds mutants by name. */
   readonly resolve: ResolveRules;
   /** Returns the hexadecimal SHA-256 of a text's UTF-8 bytes. */
   readonly sha256: (text: string) => string;

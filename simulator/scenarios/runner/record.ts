@@ -60,7 +60,7 @@ export interface Moment {
 
 export interface ScenarioRunRecord {
   readonly scenario: string;
-  /** The name of the deliberately wrong rule that this run has used, or null. */
+  /** The name of the mutant that this run has used, or null. */
   readonly ruleOff: string | null;
   readonly fast: boolean;
   readonly passed: boolean;

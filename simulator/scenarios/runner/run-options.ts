@@ -10,7 +10,7 @@ export interface RunObserver {
 }
 
 export interface ScenarioRunOptions {
-  /** Whether to use the wrong rule that the scenario names. */
+  /** Whether to use the mutant that the scenario names. */
   readonly ruleOff: boolean;
   /** Whether to divide durations and fixed timeouts by the scenario's setting `fast`. */
   readonly fast: boolean;

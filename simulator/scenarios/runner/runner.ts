@@ -26,7 +26,7 @@ import type { View, WorldSpec } from './stage.js';
 const STEP_EVENTS_MAX = 40;
 
 /**
- * Lists the runs of a scenario. With `rule NAME off then on` it runs twice: first with the wrong rule, then without.
+ * Lists the runs of a scenario. With `rule NAME off then on` it runs twice: first with the mutant, then without.
  */
 export function listRuns({ rule }: Scenario): readonly { readonly ruleOff: boolean }[] {
   if (rule === null) return [{ ruleOff: false }];

@@ -1,5 +1,5 @@
 /**
- * Decides whether a scenario needs the simulator. Real processes cannot use a wrong rule or lose unsynced writes, for
+ * Decides whether a scenario needs the simulator. Real processes cannot use a mutant or lose unsynced writes, for
  * example. `npm run scenario` uses this to choose where a scenario runs.
  */
 import type { Scenario, Statement } from '../language/syntax.js';

@@ -18,7 +18,7 @@ export interface WorldSpec {
   readonly heartbeatMs: number | null;
   readonly linkMs: number | null;
   readonly diskMs: number | null;
-  /** The names of mutants: deliberately wrong rules that replace those of the protocol. */
+  /** The names of mutants, which replace rules of the protocol. */
   readonly rulesOff: readonly string[];
 }
 

@@ -38,15 +38,15 @@ const {
   mb,
   watches,
   kills,
-  plant = '',
+  inject = '',
 } = new Command('etcd-tenants')
   .description("Many watches of several users at two proxies, while etcd's leader is killed.")
   .option('--mb <size>', 'the size of the data', parseCount, 1_000)
   .option('--watches <count>', 'the number of watches', parseCount, 10_000)
   .option('--kills <count>', 'how often the leader is killed', parseCount, 10)
-  .addOption(new Option('--plant <fault>', 'show that the checks find this fault').choices(FAULTS))
+  .addOption(new Option('--inject <fault>', 'show that the checks find this fault').choices(FAULTS))
   .parse()
-  .opts<{ mb: number; watches: number; kills: number; plant?: string }>();
+  .opts<{ mb: number; watches: number; kills: number; inject?: string }>();
 
 if (!existsSync(GO_TENANTS)) {
   console.error(`NOT RUN: ${GO_TENANTS} is missing; ${HOW_TO_BUILD}`);
@@ -91,7 +91,7 @@ async function prove(): Promise<void> {
   const proxies = [await startProxy('p1'), await startProxy('p2')];
   const load = startLoad(
     'run',
-    plant === 'no-proxy' ? etcd.addresses : proxies.map(({ address }) => address),
+    inject === 'no-proxy' ? etcd.addresses : proxies.map(({ address }) => address),
   );
   const lines: string[] = [];
   createInterface(load.stdout).on('line', (line) => lines.push(line));
@@ -126,7 +126,13 @@ async function prove(): Promise<void> {
 
 /** If the load fails, it prints the reason, and this process ends. */
 function startLoad(action: 'prepare' | 'run', addresses: readonly string[]) {
-  const options = Object.entries({ endpoints: addresses.join(), certificates, mb, watches, plant });
+  const options = Object.entries({
+    endpoints: addresses.join(),
+    certificates,
+    mb,
+    watches,
+    inject,
+  });
   const words = [...options.map(([name, value]) => `-${name}=${value}`), action];
   const child = spawn(GO_TENANTS, words, { stdio: ['pipe', 'pipe', 'inherit'] });
   process.on('exit', () => child.kill());
@@ -143,7 +149,7 @@ async function startProxy(name: string): Promise<ProxyPlace> {
     CERT_FILE,
     KEY_FILE,
     MAX_MEMORY: `${PROXY_MIB}MiB`,
-    ...(plant === 'much-memory' && {
+    ...(inject === 'much-memory' && {
       NODE_OPTIONS: `--import=data:text/javascript,globalThis.leak=Buffer.alloc(${PROXY_MIB}*2**20,1)`,
     }),
   });

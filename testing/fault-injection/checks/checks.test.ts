@@ -1,4 +1,4 @@
-/** Each check passes a correct run, and finds the mistake that is planted in it. */
+/** Each check passes a correct run, and finds the mistake that is injected in it. */
 import type { Action } from '#simulator/cluster/oracle/index.js';
 import { CASES } from '../cases.js';
 import { CONNECTION_LOST, NO_ANSWER, type StoreAnswer } from '../clients/store.js';

@@ -4,7 +4,7 @@
  */
 import { basename, resolve } from 'node:path';
 import { EXERCISE_NAMES, EXERCISES, isExerciseName } from '#simulator/exercises/catalogue.js';
-import { worldRules, type Wrong } from '#simulator/mutants/bugs/wrong.js';
+import { worldRules, type Mutation } from '#simulator/mutants/catalogue/mutation.js';
 import { ORDER_VARIABLE, type ExerciseOrder } from '../../cluster/exercise.js';
 import { compileExercise, ExerciseError, exerciseFile, loadExercise } from '../loader.js';
 
@@ -25,7 +25,7 @@ if (role === 'proxy') {
 }
 
 /** `word` is the name of an exercise, or the path of a file with such a name. */
-function loadRules(word: string): Wrong {
+function loadRules(word: string): Mutation {
   const name = basename(word, '.ts');
   if (!isExerciseName(name))
     refuse(`There is no exercise "${name}". Choose from: ${EXERCISE_NAMES.join(', ')}, all.`);
@@ -38,8 +38,8 @@ function loadRules(word: string): Wrong {
   }
 }
 
-function merge(a: Wrong, b: Wrong): Wrong {
-  const tables = Object.keys(b) as (keyof Wrong)[];
+function merge(a: Mutation, b: Mutation): Mutation {
+  const tables = Object.keys(b) as (keyof Mutation)[];
   return {
     ...a,
     ...Object.fromEntries(tables.map((table) => [table, { ...a[table], ...b[table] }])),

@@ -164,7 +164,7 @@ export function SafetyLight() {
   )
     return null;
   const isBroken = status.broken !== undefined || status.health?.statesDiffer === true;
-  // A wrong rule can do harm that these properties do not cover, such as a stale read.
+  // A mutant can do harm that these properties do not cover, such as a stale read.
   if (!isBroken && lesson.value?.ruleOff === true) return null;
   // The checks of a running cluster are a detail, until one fails.
   if (!isBroken && !isSimulated(status) && !isDetailed.value) return null;

@@ -82,7 +82,7 @@ export class MemoryNode implements Transport {
   cutOff = false;
   /** All connections are refused. */
   down = false;
-  /** Plants a fault: how often the put with this sequence number is applied. It is acknowledged in any case. */
+  /** Injects a fault: how often the put with this sequence number is applied. It is acknowledged in any case. */
   timesApplied: (sequence: number) => number = () => 1;
   /** All requests, in the order of their arrival. */
   readonly requests: Request[] = [];

@@ -7,15 +7,15 @@ import type { RunResult } from '../../run.js';
 const STDOUT = 1;
 
 function perform({ seed }: Task): RunResult {
-  if (seed === 3) throw new Error('a planted error');
+  if (seed === 3) throw new Error('an injected error');
   if (seed === 4) process.exit(0);
   if (seed === 6) {
     writeSync(STDOUT, 'the worker hangs\n');
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
   }
   const failure = {
-    property: 'planted',
-    reason: 'planted',
+    property: 'injected',
+    reason: 'injected',
     replay: '',
     lines: [],
     at: 0,

@@ -1,12 +1,12 @@
 /**
- * Each wrong rule of simulator/mutants is found by the checker that it names. A test that finds nothing may be blind.
+ * Each mutant of simulator/mutants is found by the checker that it names. A test that finds nothing may be blind.
  */
-import type { Mutant } from '#simulator/mutants/bug.js';
-import { MUTANTS } from '#simulator/mutants/bugs/index.js';
+import type { Mutant } from '#simulator/mutants/mutant.js';
+import { MUTANTS } from '#simulator/mutants/catalogue/index.js';
 import { attempt, type Attempt } from './checkers.js';
 
 /**
- * Each bug shows in one of ten seeds or more. So a change that only gives the seeds other runs does
+ * Each mutant shows in one of ten seeds or more. So a change that only gives the seeds other runs does
  * not reach this limit.
  */
 const SEEDS_MAX = 150;

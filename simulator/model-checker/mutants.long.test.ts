@@ -1,4 +1,4 @@
-/** Wrong rules that simulator/mutants does not give to the model checker. */
+/** Mutants that simulator/mutants does not give to the model checker. */
 import type { Rules } from '#core/raft/index.js';
 import { RULES } from '#core/raft/index.js';
 import type { Bound } from './bound.js';
@@ -9,7 +9,7 @@ import type { Found } from './search.js';
 import { Search } from './search.js';
 import { traceOf } from './trace.js';
 
-interface Bug {
+interface Mutant {
   readonly name: string;
   readonly broken: (node: number) => Partial<Rules>;
   readonly bound: Bound;
@@ -21,7 +21,7 @@ interface Bug {
 const ELECTION = boundOf({ messages: 6 });
 const READERS = boundOf({ terms: 2, timeouts: 2, reads: 1, messages: 3 });
 
-const BUGS: readonly Bug[] = [
+const MUTANTS: readonly Mutant[] = [
   {
     name: 'rule 2: messages leave before the vote record is durable',
     broken: () => ({ maySend: () => true }),
@@ -64,26 +64,29 @@ const BUGS: readonly Bug[] = [
   },
 ];
 
-function searched(bug: Bug, rulesOf: (node: number) => Rules): { found: Found; trace: string[] } {
-  const { bound, without = [] } = bug;
+function searched(
+  mutant: Mutant,
+  rulesOf: (node: number) => Rules,
+): { found: Found; trace: string[] } {
+  const { bound, without = [] } = mutant;
   const properties = PROPERTIES.filter((property) => !without.includes(property));
   const search = new Search({ bound, statesMax: 3_000_000, rulesOf, properties });
   const found = search.run();
   return { found, trace: traceOf(search.worlds, found) };
 }
 
-describe('planted bugs are found, each with a shortest counter-example', () => {
-  test.each(BUGS)('$name', (bug) => {
-    const { found, trace } = searched(bug, (node) => ({ ...RULES, ...bug.broken(node) }));
-    expect(found.violation?.property).toBe(bug.property);
+describe('mutants are found, each with a shortest counter-example', () => {
+  test.each(MUTANTS)('$name', (mutant) => {
+    const { found, trace } = searched(mutant, (node) => ({ ...RULES, ...mutant.broken(node) }));
+    expect(found.violation?.property).toBe(mutant.property);
     expect(found.way).toHaveLength(found.depth + 1);
     expect(trace.join('\n')).toMatchSnapshot();
   });
 });
 
 describe('the same worlds are safe with the production rules', () => {
-  test.each(BUGS.filter(({ bound }) => bound.timeouts === 1))('$name', (bug) => {
-    const { found } = searched(bug, () => RULES);
+  test.each(MUTANTS.filter(({ bound }) => bound.timeouts === 1))('$name', (mutant) => {
+    const { found } = searched(mutant, () => RULES);
     expect(found.violation).toBe(null);
     expect(found.exhausted).toBe(true);
   });

@@ -1,4 +1,4 @@
-/** Bugs on paths that only aimed faults and loads reach. */
+/** Mutants on paths that only aimed faults and loads reach. */
 import { SLOW_REPLAYS } from '#simulator/cluster/aims.js';
 import type { Edit } from './edit.js';
 

@@ -1,7 +1,7 @@
 /** Mutants of the membership: rules 36 to 38, and lost disks. */
-import type { Mutant } from '../bug.js';
+import type { Mutant } from '../mutant.js';
 import { courseOf, CUT_OFF_CHANGING, delayed } from './courses.js';
-import { worldRules } from './wrong.js';
+import { worldRules } from './mutation.js';
 
 export const MEMBERSHIP_BUGS: readonly Mutant[] = [
   {

@@ -1,5 +1,5 @@
 /** All mutants, in the order of the table. */
-import type { Mutant } from '../bug.js';
+import type { Mutant } from '../mutant.js';
 import { DETECTION_BUGS } from './detection.js';
 import { DISK_BUGS } from './disk.js';
 import { EDGE_BUGS } from './edges.js';

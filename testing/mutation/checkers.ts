@@ -11,13 +11,13 @@ import type {
   OneFaultHunt,
   SimulatorHunt,
   SmallWorldHunt,
-} from '#simulator/mutants/bug.js';
+} from '#simulator/mutants/mutant.js';
 import { crashRun, type CrashRunOptions, type Step } from '../power-cuts/crash-run.js';
 import { scriptOf } from '../power-cuts/histories.js';
 import { PromiseBroken } from '../power-cuts/recoveries.js';
 
 export interface Attempt {
-  /** The checker's report on the wrong rule; null: it found nothing. */
+  /** The checker's report on the mutant; null: it found nothing. */
   readonly violation: string | null;
   /** Repeats the attempt with the production rules, and returns the checker's report on them. */
   readonly control: () => string | null;
@@ -55,7 +55,7 @@ function injectFault({ fault, rules }: OneFaultHunt, seed: number): Attempt {
   };
 }
 
-/** The control ends with the step in which the wrong rule broke a promise. */
+/** The control ends with the step in which the mutant broke a promise. */
 function cutPower({ history, rules }: CrashStatesHunt, seed: number): Attempt {
   const taken: Step[] = [];
   function* steps(): Generator<Step> {

@@ -1,7 +1,7 @@
 /** Mutants of watches: core/raft/README.md has no numbers for them. */
-import type { Mutant } from '../bug.js';
+import type { Mutant } from '../mutant.js';
 import { WATCHES, WATCHES_BEHIND, WATCHES_IN_PARTS, WATCHES_MOVED } from './courses.js';
-import { worldRules } from './wrong.js';
+import { worldRules } from './mutation.js';
 
 export const WATCH_BUGS: readonly Mutant[] = [
   {

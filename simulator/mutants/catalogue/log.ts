@@ -1,8 +1,8 @@
 /** Mutants of the log and of commits: rules 12 to 24. */
 import { boundOf, FIGURE_8 } from '../../model-checker/index.js';
-import type { Mutant } from '../bug.js';
+import type { Mutant } from '../mutant.js';
 import { courseOf } from './courses.js';
-import { worldRules } from './wrong.js';
+import { worldRules } from './mutation.js';
 
 export const LOG_BUGS: readonly Mutant[] = [
   {

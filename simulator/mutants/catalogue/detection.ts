@@ -1,7 +1,7 @@
 /** Mutants of the failure detector. They lose no data, but cause needless elections or slow ones. */
 import type { DetectorRules } from '#core/failure-detector/index.js';
-import type { Hunt, Mutant } from '../bug.js';
-import { worldRules } from './wrong.js';
+import type { Hunt, Mutant } from '../mutant.js';
+import { worldRules } from './mutation.js';
 
 const during = (fault: string, detector: Partial<DetectorRules>): Hunt => ({
   by: 'one fault',

@@ -1,9 +1,9 @@
 /** Mutants of elections: rules 1 to 11 of core/raft/README.md. */
 import { boundOf } from '../../model-checker/index.js';
 import { RULES } from '#core/raft/index.js';
-import type { Mutant } from '../bug.js';
+import type { Mutant } from '../mutant.js';
 import { courseOf, CUT_OFF } from './courses.js';
-import { worldRules } from './wrong.js';
+import { worldRules } from './mutation.js';
 
 export const ELECTION_BUGS: readonly Mutant[] = [
   {

@@ -1,8 +1,8 @@
 /** Mutants of the proxy and the client: repeated requests, and the matching of answers. */
 import { hasLeader } from '#core/identity/seen-clusters.js';
-import type { Mutant } from '../bug.js';
+import type { Mutant } from '../mutant.js';
 import { courseOf, LATE_ANSWERS, RESENT, SENT_AND_GIVEN_UP } from './courses.js';
-import { worldRules } from './wrong.js';
+import { worldRules } from './mutation.js';
 
 function lowestFree(isFree: (id: number) => boolean): number {
   let id = 1;

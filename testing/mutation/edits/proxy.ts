@@ -1,4 +1,4 @@
-/** Bugs in the bookkeeping of the proxy, the admission and the client's session. */
+/** Mutants of the bookkeeping of the proxy, the admission and the client's session. */
 import { COURSES } from '#simulator/cluster/etcd-api/courses.js';
 import type { Edit } from './edit.js';
 import type { Course } from './worlds.js';

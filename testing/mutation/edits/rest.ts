@@ -1,4 +1,4 @@
-/** Bugs that only the last phases of a run notice: something stays, or a duty is not done again. */
+/** Mutants that only the last phases of a run notice: something stays, or a duty is not done again. */
 import type { PlanOverrides } from '#simulator/cluster/index.js';
 import type { Edit } from './edit.js';
 

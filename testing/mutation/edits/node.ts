@@ -1,4 +1,4 @@
-/** Bugs in the bookkeeping of a node, which `Replica.checkInvariants` and `Replica.checkAtRest` notice. */
+/** Mutants of the bookkeeping of a node, which `Replica.checkInvariants` and `Replica.checkAtRest` notice. */
 import type { PlanOverrides } from '#simulator/cluster/index.js';
 import type { Edit } from './edit.js';
 

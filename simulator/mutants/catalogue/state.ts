@@ -1,6 +1,6 @@
 /** Mutants of the replicated state, its sessions and its snapshots: rules 25 to 27, 32 to 35, 39. */
 import { NODE_RULES } from '#services/node/replica.js';
-import type { Mutant } from '../bug.js';
+import type { Mutant } from '../mutant.js';
 import {
   courseOf,
   CUT_OFF,
@@ -12,7 +12,7 @@ import {
   RESTARTS,
   WRONG_CLOCKS,
 } from './courses.js';
-import { worldRules } from './wrong.js';
+import { worldRules } from './mutation.js';
 
 export const STATE_BUGS: readonly Mutant[] = [
   {

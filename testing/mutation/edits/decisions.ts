@@ -1,6 +1,6 @@
-/** Bugs that make a node or a proxy decide without a reason (simulator/cluster/invariants/decisions). */
+/** Mutants that make a node or a proxy decide without a reason (simulator/cluster/invariants/decisions). */
 import { COURSES } from '#simulator/cluster/etcd-api/courses.js';
-import { courseOf, delayed } from '#simulator/mutants/bugs/courses.js';
+import { courseOf, delayed } from '#simulator/mutants/catalogue/courses.js';
 import type { Edit } from './edit.js';
 
 const QUIET = courseOf([]);

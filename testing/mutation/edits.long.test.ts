@@ -1,4 +1,4 @@
-/** The simulator finds each bug of edits/, and names the rule that it breaks. */
+/** The simulator finds each mutant of edits/, and names the rule that it breaks. */
 import { STORAGE_EDITS } from './edits/storage.js';
 import { NODE_EDITS } from './edits/node.js';
 import { PROXY_EDITS } from './edits/proxy.js';
@@ -7,7 +7,7 @@ import { DECISION_EDITS } from './edits/decisions.js';
 import { RARE_PATH_EDITS } from './edits/rare-paths.js';
 import { REST_EDITS } from './edits/rest.js';
 import { LIBRARY_EDITS } from './edits/library.js';
-import { plant, type Edit } from './edits/edit.js';
+import { buildMutant, type Edit } from './edits/edit.js';
 import { violationOf } from './edits/worlds.js';
 
 const EDITS = [
@@ -21,15 +21,17 @@ const EDITS = [
   LIBRARY_EDITS,
 ];
 
-/** Each bug shows in one of five seeds or more. So a change that gives the seeds other runs stays below this limit. */
+/**
+ * Each mutant shows in one of five seeds or more. So a change that gives the seeds other runs stays below this limit.
+ */
 const SEEDS_MAX = 60;
 
 /** Returns the first seed that shows the symptom. */
 async function find(edit: Edit): Promise<number> {
-  const planted = await plant(edit);
+  const mutant = await buildMutant(edit);
   const others: string[] = [];
   for (let seed = 1; seed <= SEEDS_MAX; seed++) {
-    const violation = await planted.violationOf(seed, edit.course);
+    const violation = await mutant.violationOf(seed, edit.course);
     if (violation?.includes(edit.symptom) === true) return seed;
     if (violation !== null) others.push(`seed ${seed}: ${violation}`);
   }

@@ -1,6 +1,6 @@
 /**
- * A mutant: a wrong rule that replaces one of production's, and the checker that must find it. Production uses frozen
- * rule tables, so this code can't affect it.
+ * A mutant: a faulty replacement for one of production's rules, and the checker that must find it. Production uses
+ * frozen rule tables, so this code can't affect it.
  */
 import type { Bound, Property } from '../model-checker/index.js';
 import type { Rules } from '#core/raft/index.js';
@@ -18,7 +18,7 @@ export interface SimulatorHunt {
 /** Searches a small world of the core completely. The result is a shortest counter-example. */
 export interface SmallWorldHunt {
   readonly by: 'small world';
-  /** The rules by node, because the wrong rule of one node may affect the others. */
+  /** The rules by node, because the mutant of one node may affect the others. */
   readonly rules: (node: number) => Partial<Rules>;
   readonly bound: Bound;
   /** Properties that are not checked, so that the search shows a later consequence. */

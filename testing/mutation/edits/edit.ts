@@ -1,5 +1,5 @@
 /**
- * Plants a bug in a copy of the simulator, by replacing text in one source file. This is for bookkeeping, which has no
+ * Builds a mutant of the simulator, by replacing text in one source file. This is for bookkeeping, which has no
  * rule that `simulator/mutants` could swap. The product needs no switch, and the sources stay as they are.
  */
 import { readFileSync } from 'node:fs';
@@ -23,10 +23,10 @@ export interface Edit {
 }
 
 /** Returns the simulator with this bug. Throws if the file does not have the right text exactly once. */
-export async function plant(edit: Edit): Promise<typeof Worlds> {
+export async function buildMutant(edit: Edit): Promise<typeof Worlds> {
   const contents = editedSource(edit);
   const { outputFiles } = await build({
-    entryPoints: ['testing/planted-bugs/edits/worlds.ts'],
+    entryPoints: ['testing/mutation/edits/worlds.ts'],
     bundle: true,
     write: false,
     platform: 'node',

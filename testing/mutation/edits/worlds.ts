@@ -1,4 +1,4 @@
-/** The entry of the copy of the simulator into which `edit.ts` plants a bug. */
+/** The entry of the copy of the simulator that `edit.ts` mutates. */
 import { run, type PlanOverrides } from '#simulator/cluster/index.js';
 import { etcdWire } from '#simulator/over-etcd/wire.js';
 import { runOverEtcd } from '#simulator/over-etcd/world.js';

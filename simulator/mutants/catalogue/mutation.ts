@@ -1,4 +1,4 @@
-/** The wrong rules of a mutant, by table. */
+/** The rules that a mutant replaces, by table. */
 import { SESSION_RULES, type SessionRules } from '#services/client/session/session.js';
 import { DETECTOR_RULES, type DetectorRules } from '#core/failure-detector/index.js';
 import { productionRules, type StateRules } from '#core/kv/index.js';
@@ -9,7 +9,7 @@ import { RULES, type Rules } from '#core/raft/index.js';
 import type { WorldRules } from '../../cluster/index.js';
 import { RULES as STORAGE_RULES, type StorageRules } from '#core/storage/index.js';
 
-export interface Wrong {
+export interface Mutation {
   readonly core?: Partial<Rules>;
   readonly detector?: Partial<DetectorRules>;
   readonly state?: Partial<StateRules>;
@@ -20,8 +20,8 @@ export interface Wrong {
   readonly session?: Partial<SessionRules>;
 }
 
-export function worldRules(wrong: Wrong): WorldRules {
-  const { core, detector, state, node, storage, router, identity, session } = wrong;
+export function worldRules(mutation: Mutation): WorldRules {
+  const { core, detector, state, node, storage, router, identity, session } = mutation;
   return {
     ...(core && { raft: { ...RULES, ...core } }),
     ...(detector && { detector: { ...DETECTOR_RULES, ...detector } }),

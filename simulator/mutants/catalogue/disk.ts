@@ -1,7 +1,7 @@
 /** Mutants of the storage: what is written, and how a start interprets it. Rules 19, 20, 32, 41. */
-import type { Mutant } from '../bug.js';
+import type { Mutant } from '../mutant.js';
 import { courseOf } from './courses.js';
-import { worldRules } from './wrong.js';
+import { worldRules } from './mutation.js';
 
 export const DISK_BUGS: readonly Mutant[] = [
   {

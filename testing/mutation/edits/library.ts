@@ -1,4 +1,4 @@
-/** Bugs of the client library, which testing/simulated-library must find. */
+/** Mutants of the client library, which testing/simulated-library must find. */
 import type { Edit } from './edit.js';
 
 const EDITS: readonly Edit[] = [

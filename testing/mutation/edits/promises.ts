@@ -1,4 +1,4 @@
-/** Bugs that break a promise about watches, reads, leases or members, while the keys stay linearizable. */
+/** Mutants that break a promise about watches, reads, leases or members, while the keys stay linearizable. */
 import { COURSES } from '#simulator/cluster/etcd-api/courses.js';
 import type { PlanOverrides } from '#simulator/cluster/index.js';
 import type { Edit } from './edit.js';

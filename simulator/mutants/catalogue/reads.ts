@@ -1,8 +1,8 @@
 /** Mutants of linearizable reads: rules 28 to 31. */
 import type { LastContact } from '#core/raft/index.js';
-import type { Mutant } from '../bug.js';
+import type { Mutant } from '../mutant.js';
 import { FOLLOWERS_BEHIND, MISLED, UNKNOWING } from './courses.js';
-import { worldRules } from './wrong.js';
+import { worldRules } from './mutation.js';
 
 /** A leader lease: a quorum answered within this time, which is the shortest election timeout of all runs. */
 const LEASE_MS = 300;

@@ -2,8 +2,8 @@
  * The assertions for bookkeeping. A class that keeps a total, an index or a place beside its data states how they agree
  * in `checkInvariants()`. A class that holds requests or unfinished work states in `checkAtRest()` that none is left.
  *
- * Only tests and the simulator call these methods, between two events: a wrong recount must not stop a real node.
- * A check changes nothing, and shares no arithmetic with the code that it checks.
+ * Only tests and the simulator call these methods, between two events: a faulty invariant check must not stop a real
+ * node. A check changes nothing, and shares no arithmetic with the code that it checks.
  *
  * Each `rule` says what must hold, as in "the cached bytes are the sum of the cached lines".
  */

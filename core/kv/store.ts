@@ -544,7 +544,9 @@ export class Store {
     for (let lines = next(); lines !== null; lines = next()) yield* lines;
   }
 
-  /** Recounts the whole state, also while an entry is in progress. It visits each version of each key. */
+  /**
+   * Checks the invariants of the whole state, also while an entry is in progress. It visits each version of each key.
+   */
   checkInvariants(): void {
     const { keyspace, leases, sessions, auth, members, quota } = this.#state;
     keyspace.checkInvariants(this.isApplying);

@@ -263,7 +263,7 @@ export class Raft {
     return running;
   }
 
-  /** The recounts that cost too much for `invariants.ts`, which runs after each step. */
+  /** The checks that cost too much for `invariants.ts`, which runs after each step. */
   checkInvariants(): void {
     const { log, leadership, commitIndex } = this.state;
     log.checkInvariants();

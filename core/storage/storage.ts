@@ -363,7 +363,7 @@ export class Storage {
     return [{ type: 'snapshot-installed', snapshot: meta }];
   }
 
-  /** Recounts the log and the snapshots. It visits each entry. */
+  /** Checks the invariants of the log and the snapshots. It visits each entry. */
   checkInvariants(): void {
     this.#log.checkInvariants(this.#snapshots.newestIndex);
     this.#snapshots.checkInvariants();

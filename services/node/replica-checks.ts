@@ -1,7 +1,7 @@
 /**
  * The checks of a whole node, for `Replica` (see `core/invariants/checks.ts`). Each module checks its own fields. This
  * file calls the modules, and has the rules that span several of them. The store and the storage are checked apart,
- * because their recounts cost more.
+ * because their checks cost more.
  */
 import { check, checkEqual } from '#core/invariants/checks.js';
 import type { RequestContext } from './requests/request-context.js';

@@ -165,7 +165,7 @@ export abstract class Process {
   /** The next deadline, on the process's own clock. */
   protected abstract deadline(): number;
 
-  /** Recounts the bookkeeping of requests and duties in its production code. Throws `RuleBroken`. */
+  /** Checks the bookkeeping of requests and duties in its production code. Throws `RuleBroken`. */
   checkInvariants(): void {
     // Some clients run no production code.
   }

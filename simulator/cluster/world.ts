@@ -11,11 +11,11 @@ import { Flooder } from './clients/flooder.js';
 import { Faults } from './faults/faults.js';
 import type { FaultEvent } from './faults/fault-context.js';
 import { Invariants, type InvariantsOptions } from './invariants/index.js';
-import { DataRecounts } from './invariants/data-recounts.js';
+import { DataChecks } from './invariants/data-checks.js';
 import { JudgedReplica } from './invariants/decisions/judged-replica.js';
 import { KeyDeadlines } from './invariants/key-deadlines.js';
 import { LeaseTerms } from './invariants/lease-terms.js';
-import { Recounts } from './invariants/recounts.js';
+import { ProcessChecks } from './invariants/process-checks.js';
 import { CounterClient } from './clients/counter-client.js';
 import { LeaseHolder } from './clients/lease-holder.js';
 import { Losses, type Memberships } from './faults/losses.js';
@@ -76,9 +76,9 @@ export class World extends Simulation<WorldEvent> {
   readonly operator: Operator;
   readonly workload: Workload;
   private readonly observer: NodeObserver;
-  private readonly recounts = new Recounts();
+  private readonly processChecks = new ProcessChecks();
   /** It is null if a test or a lesson replaces a rule, because that must show its own symptom. */
-  private readonly dataRecounts = Object.keys(this.rules).length === 0 ? new DataRecounts() : null;
+  private readonly dataChecks = Object.keys(this.rules).length === 0 ? new DataChecks() : null;
   private readonly examineEveryMs: number;
   private movedAt: number | null = null;
 
@@ -203,8 +203,8 @@ export class World extends Simulation<WorldEvent> {
 
   protected override tell(process: Process, signal: Signal): void {
     super.tell(process, signal);
-    this.recounts.stepped(process);
-    this.dataRecounts?.stepped(process);
+    this.processChecks.stepped(process);
+    this.dataChecks?.stepped(process);
   }
 
   protected handleOwn(event: WorldEvent): void {

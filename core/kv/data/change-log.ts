@@ -365,7 +365,7 @@ export class ChangeLog {
       (this.#sortCache?.revision ?? Infinity) >= this.oldestRevision,
     );
 
-    const bytes = sumOf(ids, (id) => recountHistory(this.#items.get(id), compacted, revision));
+    const bytes = sumOf(ids, (id) => historyBytes(this.#items.get(id), compacted, revision));
     checkEqual(
       'the size of the history is the sum of its versions',
       this.bytesBetween(compacted + 1, revision),
@@ -407,7 +407,7 @@ function readChange(item: Item, revision: number, sub: number): HistoryChange {
 }
 
 /** Returns the size of the item's changes after the revision `after`, up to and including `upTo`. */
-function recountHistory(item: Item, after: number, upTo: number): number {
+function historyBytes(item: Item, after: number, upTo: number): number {
   let bytes = 0;
   let previous: Pair | null = null;
   for (let index = 0, count = item.versionCount; index < count; index++) {

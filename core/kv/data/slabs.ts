@@ -213,7 +213,7 @@ export class Slabs {
     );
     checkSameMembers('the sparse slabs wait to be emptied', this.#sparse, sparse);
 
-    const used = slabs.flatMap((slab) => this.#recountBlocks(slab));
+    const used = slabs.flatMap((slab) => this.#checkBlocks(slab));
     checkSameMembers('each block has one owner', owned, used);
 
     const freeCount = this.#addresses.length - 1 - used.length;
@@ -226,7 +226,7 @@ export class Slabs {
   }
 
   /** Returns the blocks of the slab that are in use. */
-  #recountBlocks(slab: Slab): Handle[] {
+  #checkBlocks(slab: Slab): Handle[] {
     const handles: Handle[] = [];
     let usedBytes = 0;
     for (let at = slab.emptiedUpTo; at < slab.end;) {

@@ -269,8 +269,8 @@ export class SessionTable {
     );
 
     for (const { answers, bytes } of sessions) {
-      const recounted = sumOf(answers.values(), ({ answer }) => memoryOfAnswer(answer));
-      checkEqual('the bytes of a session are the sum of its answers', bytes, recounted);
+      const sum = sumOf(answers.values(), ({ answer }) => memoryOfAnswer(answer));
+      checkEqual('the bytes of a session are the sum of its answers', bytes, sum);
     }
     checkEqual(
       'the bytes of all answers are the sum of the sessions',

@@ -40,13 +40,13 @@ export function txn(
   return { kind: 'txn', compares, success, failure };
 }
 
-/** A recount visits the whole state, so it would slow down the tests with more memory than this, in bytes. */
-const RECOUNTED_MEMORY_MAX = 256 * 1024;
-/** `Driver` recounts after each of this many first entries, and then once in this many. */
-const ENTRIES_PER_RECOUNT = 61;
+/** An invariant check visits the whole state, so it would slow down the tests with more memory than this, in bytes. */
+const CHECKED_MEMORY_MAX = 256 * 1024;
+/** `Driver` checks the invariants after each of this many first entries, and then once in this many. */
+const ENTRIES_PER_CHECK = 61;
 
-function recountIfSmall(store: Store): void {
-  if (store.memory + store.history.overheadBytes <= RECOUNTED_MEMORY_MAX) store.checkInvariants();
+function checkIfSmall(store: Store): void {
+  if (store.memory + store.history.overheadBytes <= CHECKED_MEMORY_MAX) store.checkInvariants();
 }
 
 /** Restores the state from the lines of a snapshot. Throws `SnapshotMalformed`. */
@@ -55,7 +55,7 @@ export function storeFrom(lines: Iterable<string>, appliedIndex: number): Store 
   for (const line of lines) restorer.add(line);
 
   const store = Store.restored(restorer, appliedIndex);
-  recountIfSmall(store);
+  checkIfSmall(store);
   return store;
 }
 
@@ -63,7 +63,7 @@ export const EVERYTHING: KeyRange = { key: '\0', end: '\0' };
 
 export class Driver {
   store: Store;
-  /** A test of a mutant expects its own symptom, so it gets no recounts. */
+  /** A test of a mutant expects its own symptom, so it gets no invariant checks. */
   readonly #hasOwnRules: boolean;
 
   constructor(store: Store | StateRules = new Store()) {
@@ -75,8 +75,8 @@ export class Driver {
     const index = this.store.appliedIndex + 1;
     const applied = this.store.apply(index, encodeCommand(command));
 
-    const isDue = index < ENTRIES_PER_RECOUNT || index % ENTRIES_PER_RECOUNT === 0;
-    if (isDue && !this.#hasOwnRules) recountIfSmall(this.store);
+    const isDue = index < ENTRIES_PER_CHECK || index % ENTRIES_PER_CHECK === 0;
+    if (isDue && !this.#hasOwnRules) checkIfSmall(this.store);
     return applied;
   }
 

@@ -32,8 +32,8 @@ export const OTHER_CLIENT: RouterClient = { kind: 'stream', id: 51 };
 /** `memoryBytes` is the size of the pool for clients. */
 type BenchConfig = Partial<RouterConfig> & { readonly memoryBytes?: number };
 
-/** A bench recounts after each of this many first events, and then once in this many. */
-const EVENTS_PER_RECOUNT = 200;
+/** A bench checks the invariants after each of this many first events, and then once in this many. */
+const EVENTS_PER_CHECK = 200;
 
 export class Bench {
   #events = 0;
@@ -70,7 +70,7 @@ export class Bench {
     this.router.handle(event, this.now);
 
     this.#events += 1;
-    const isDue = this.#events < EVENTS_PER_RECOUNT || this.#events % EVENTS_PER_RECOUNT === 0;
+    const isDue = this.#events < EVENTS_PER_CHECK || this.#events % EVENTS_PER_CHECK === 0;
     if (isDue) this.router.checkInvariants(this.now);
   }
 

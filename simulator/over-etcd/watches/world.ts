@@ -17,7 +17,7 @@ const STEPS = 600;
 const CALM_STEPS_MAX = 10_000;
 const STEP_MS = 10;
 const TICK_MS = 150;
-const RECOUNT_MS = 70;
+const CHECK_EVERY_MS = 70;
 const KEYS = ['a', 'b', 'c', 'd'];
 const USERS = ['alice', 'alice', 'alice', 'bob'];
 /** Three large values fit into the pool, and four do not. */
@@ -162,9 +162,9 @@ export class WatchWorld {
     for (const { model, proxy } of this.#members) {
       model.step(pace);
       if (this.#nowMs % TICK_MS === 0) proxy.tick(model.revision, this.#nowMs);
-      if (this.#nowMs % RECOUNT_MS === 0) proxy.checkInvariants();
+      if (this.#nowMs % CHECK_EVERY_MS === 0) proxy.checkInvariants();
     }
-    if (this.#nowMs % RECOUNT_MS === 0) this.#pool.checkInvariants();
+    if (this.#nowMs % CHECK_EVERY_MS === 0) this.#pool.checkInvariants();
     this.#attempts.forEach((attempt, id) => {
       if (attempt.credit > 0 || !this.#random.chance(attempt.client.pace)) return;
       attempt.credit = 2;

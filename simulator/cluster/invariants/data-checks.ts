@@ -1,21 +1,21 @@
 /**
- * The bookkeeping of a node's log, storage and store is right. These recounts visit all data, so they are much rarer
- * than those of `recounts.ts`: the more data a node has, the more events lie between two of them.
+ * The bookkeeping of a node's log, storage and store is right. These checks visit all data, so they are much rarer
+ * than those of `process-checks.ts`: the more data a node has, the more events lie between two of them.
  */
 import type { Store } from '#core/kv/index.js';
 import { SimulatedNode } from '../node/node.js';
 import type { Process } from '../process.js';
 import type { Replica } from '../state-machines.js';
-import { recount } from './recounts.js';
+import { checkProcess } from './process-checks.js';
 
 const EVENTS_BETWEEN_MIN = 200;
 /** Each key, revision and entry adds this many events. */
 const EVENTS_PER_PART = 2;
-/** An event in a short-lived state counts as this many, so that some recounts meet such states. */
+/** An event in a short-lived state counts as this many, so that some checks meet such states. */
 const RARE_EVENT_WEIGHT = 20;
 
-export class DataRecounts {
-  /** A store that was just loaded from a snapshot has no entry here, and is recounted at once. */
+export class DataChecks {
+  /** A store that was just loaded from a snapshot has no entry here, and is checked at once. */
   private readonly eventsLeft = new WeakMap<Store, number>();
   private readonly failed = new WeakSet<Replica>();
 
@@ -25,14 +25,14 @@ export class DataRecounts {
     if (replica === null || !this.countEvent(replica)) return;
 
     const { raft, storage, store } = replica;
-    for (const part of [raft, storage, store]) recount(process, () => part.checkInvariants());
+    for (const part of [raft, storage, store]) checkProcess(process, () => part.checkInvariants());
 
     const revisions = store.revision - store.history.oldestHeldChange;
     const parts = store.keyCount + revisions + raft.lastIndex - raft.firstIndex;
     this.eventsLeft.set(store, EVENTS_BETWEEN_MIN + EVENTS_PER_PART * parts);
   }
 
-  /** Returns whether a recount is due. */
+  /** Returns whether a check is due. */
   private countEvent(replica: Replica): boolean {
     if (replica.failure !== null && !this.failed.has(replica)) {
       this.failed.add(replica);

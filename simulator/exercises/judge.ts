@@ -49,7 +49,7 @@ const EXPLANATIONS: readonly (readonly [RegExp, string])[] = [
 export interface CounterExample {
   readonly title: string;
   /** What happened in each step, up to the one that failed. */
-  readonly story: readonly string[];
+  readonly descriptions: readonly string[];
   readonly expected: string;
   readonly observed: string;
   /** A lesson in one file, with the recorded answers as its rule. */
@@ -96,7 +96,7 @@ function runCheck(name: ExerciseName, check: Check, ask: Ask): CounterExample | 
     const observed = `${capitalize(problem.text)}.`;
     failure = {
       title: check.title,
-      story: steps.map(({ story }) => story),
+      descriptions: steps.map(({ description }) => description),
       expected: step.expected,
       observed,
       lesson: writeLesson({ ...check, steps }, recording.encode(name), observed),
@@ -165,8 +165,8 @@ function describeFailure(statement: string, description: string): string {
 }
 
 function writeLesson({ title, settings, steps }: Check, rule: string, observed: string): string {
-  const sections = steps.flatMap(({ story, expected, run }, index) => [
-    `## step-${index + 1}: ${story}`,
+  const sections = steps.flatMap(({ description, expected, run }, index) => [
+    `## step-${index + 1}: ${description}`,
     expected,
     `> off: ${index === steps.length - 1 ? `Your rule fails here. ${observed}` : 'This step ends as expected.'}`,
     "> on: This run uses Relevo's own rule.",

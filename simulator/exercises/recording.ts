@@ -54,7 +54,7 @@ export function exerciseRules(replaced: Mutation): WorldRules {
 export const isRecording = (text: string): boolean => text.startsWith(PREFIX);
 
 /**
- * Returns rules for one run. If the viewer changes the story, production's rule decides the cases that were not
+ * Returns rules for one run. If the viewer changes the scenario, production's rule decides the cases that were not
  * recorded. Throws a RangeError if `text` is not a result of `Recording.encode`.
  */
 export function replayRules(text: string): WorldRules {

@@ -10,7 +10,7 @@ import {
 import { done, elected, leaderOf, until } from './testing/played.js';
 
 /** A script with all kinds of actions, and the state at some moments. */
-function story(): { readonly playground: Playground; readonly moments: Seen[] } {
+function playScript(): { readonly playground: Playground; readonly moments: Seen[] } {
   const playground = elected();
   const moments: Seen[] = [];
   const look = (): void => {
@@ -51,7 +51,7 @@ function seen(playground: Playground): Seen {
 }
 
 describe('the same script', () => {
-  const { playground, moments } = story();
+  const { playground, moments } = playScript();
 
   test('gives the same hash, status, feed and answers, through a link too', () => {
     const again = Playground.replay(decodeScript(encodeScript(playground.script)));

@@ -7,7 +7,7 @@ interface Stretch {
 }
 
 /** Sections that end where the actions of the next one begin. One of them takes no time. */
-function story(): { readonly playground: Playground; readonly stretches: readonly Stretch[] } {
+function playScript(): { readonly playground: Playground; readonly stretches: readonly Stretch[] } {
   const playground = elected();
   const stretches: Stretch[] = [];
   const ends = (): void => {
@@ -29,7 +29,7 @@ function story(): { readonly playground: Playground; readonly stretches: readonl
 test.each([7, 400, 60_000])(
   'R61 played in pieces of %d ms, each section ends as it did originally',
   (piece) => {
-    const { playground, stretches } = story();
+    const { playground, stretches } = playScript();
     const player = new ScriptPlayer(playground.script);
     const again = new Playground(playground.script.start);
     expect(player.advance(again, 1_000)).toBe(false);

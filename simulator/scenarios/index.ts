@@ -1,5 +1,5 @@
 /**
- * The entry point of scenarios: stories about a cluster that are both lessons and tests (docs/teaching.md).
+ * The entry point of scenarios: scripts for a cluster that are both lessons and tests (docs/teaching.md).
  * It exports the pure parts, which the dashboard and `npm run scenario` share: the parser, the runner, and the reports.
  */
 export { COURSE, DEEPER_LESSONS, LESSON_ORDER } from './course.js';

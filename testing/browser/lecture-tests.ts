@@ -11,7 +11,7 @@ const READABLE_PX = 22;
 
 export function testLecture(): void {
   fullSizeTest(
-    'in a presentation at 1920 x 1080 the last row can read the nodes, their logs and the story',
+    'in a presentation at 1920 x 1080 the last row can read the nodes, their logs and the narration',
     async () => {
       const viewport = { width: 1_920, height: 1_080 };
       const watched = await live(await sharedSite(), { viewport });
@@ -19,7 +19,12 @@ export function testLecture(): void {
       await watched.press('set');
       await watched.page.getByText(/Saved .* The leader \S+ answered/).waitFor();
       await watched.page.keyboard.press('p');
-      for (const text of ['.ring .name', '.logs td.entry span', '.story li', '.key-form input']) {
+      for (const text of [
+        '.ring .name',
+        '.logs td.entry span',
+        '.narration li',
+        '.key-form input',
+      ]) {
         const { height = 0 } = (await watched.page.locator(text).first().boundingBox()) ?? {};
         expect(height).toBeGreaterThanOrEqual(READABLE_PX);
       }

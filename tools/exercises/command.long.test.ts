@@ -33,7 +33,7 @@ test('a right rule passes, and what it prints stays out of the JSON', () => {
   expect(stderr).toContain('hello\\x1b[2J');
 });
 
-test('a wrong rule fails with an input, a story and a page', () => {
+test('a wrong rule fails with an input, its steps and a page', () => {
   const { status, result, message, link } = check(rule('return true'));
   expect([status, result]).toEqual([1, 'failed']);
   expect(message).toContain('mayVote(1, 2) returned true.\nThis node has voted for node 1');

@@ -55,10 +55,10 @@ function describeMistake(name: ExerciseName, { args, answer, explanation }: Mist
   return `${describeCall(name, args)} returned ${String(answer)}.\n${explanation}`;
 }
 
-function describeRun({ title, story, expected, observed }: CounterExample): string {
+function describeRun({ title, descriptions, expected, observed }: CounterExample): string {
   return [
     `A simulated cluster fails with your rule. ${title}:`,
-    ...story.map((text, index) => `${index + 1}. ${text}`),
+    ...descriptions.map((text, index) => `${index + 1}. ${text}`),
     `\nExpected: ${expected}\nObserved: ${observed}`,
   ].join('\n');
 }

@@ -11,7 +11,7 @@ import { WorkCounter } from '../work.js';
 import { sized } from '#testing/jest/size.js';
 
 /** Commands and, for each, the choices of what else happens; made with a store as the surroundings. */
-function story(script: readonly (readonly number[])[]): { texts: string[]; extras: number[] } {
+function playScript(script: readonly (readonly number[])[]): { texts: string[]; extras: number[] } {
   const store = new Store();
   const texts: string[] = [];
   const sent: Command[] = [{ kind: 'open-session' }];
@@ -57,7 +57,7 @@ const scripts = fc.array(fc.array(fc.nat(1 << 20), { minLength: 3, maxLength: 30
  * compaction works; compares with one that is taken at once.
  */
 function interleaved(rules: StateRules, script: readonly (readonly number[])[], marker: number) {
-  const { texts, extras } = story(script);
+  const { texts, extras } = playScript(script);
   const store = new Store(rules);
   replay(store, texts.slice(0, marker));
   const atOnce = rest(store.beginSnapshot());
@@ -99,7 +99,7 @@ describe('snapshots', () => {
     fc.assert(
       fc.property(scripts, fc.nat(), (script, at) => {
         const marker = at % script.length;
-        const { texts } = story(script);
+        const { texts } = playScript(script);
         const original = new Store();
         replay(original, texts.slice(0, marker));
         const restored = storeFrom(rest(original.beginSnapshot()), marker);

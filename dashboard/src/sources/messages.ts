@@ -40,7 +40,7 @@ export interface LessonStep {
   readonly ended: LessonPosition;
   readonly picture: Picture;
   readonly arrows: readonly Arrow[];
-  /** Whether the story has reached its violation. The invariants may notice the cause some steps earlier. */
+  /** Whether the lesson has reached its violation. The invariants may notice the cause some steps earlier. */
   readonly showsViolation: boolean;
   readonly passed: boolean;
   /** The statement that failed, and what was observed instead. It is empty if none has failed. */

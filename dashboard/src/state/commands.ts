@@ -119,7 +119,7 @@ export function startLesson(
   });
 }
 
-/** Ends the lesson. Call it whenever the picture leaves the lesson's story, because the texts would be wrong. */
+/** Ends the lesson. Call it whenever the picture leaves the lesson's script, because the texts would be wrong. */
 export function leaveLesson(): void {
   if (lesson.value !== null) currentPlayground()?.leaveLesson();
   lesson.value = null;

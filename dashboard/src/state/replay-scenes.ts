@@ -53,7 +53,7 @@ const ROUNDING_MS = 2;
 /** The scenes of the last failover that `status` reports. Empty unless the timeline has its beginning and its end. */
 export function findScenes(timeline: Timeline, status: ClusterStatus): readonly Scene[] {
   const evidence = findEvidence(timeline, status);
-  return evidence === null ? [] : new Storyboard(evidence).tell();
+  return evidence === null ? [] : new SceneBuilder(evidence).tell();
 }
 
 function findEvidence(timeline: Timeline, status: ClusterStatus): Evidence | null {
@@ -102,7 +102,7 @@ const findMember = ({ members }: ClusterStatus, node: number): MemberStatus | un
   members.find((each) => each.node === node);
 
 /** Collects the scenes. Each step changes the picture, and then adds it as a scene. */
-class Storyboard {
+class SceneBuilder {
   readonly #evidence: Evidence;
   readonly #scenes: Scene[] = [];
   #picture: ClusterStatus;

@@ -6,7 +6,7 @@ import process from 'node:process';
 import { text } from 'node:stream/consumers';
 import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.js';
 import type { Cluster } from './cluster.js';
-import type { HostEvent } from './failover-story.js';
+import type { HostEvent } from './failover-timeline.js';
 import { proxiesOf } from './plan.js';
 import { Failure, until } from './terminal.js';
 

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import type { Cluster } from './cluster.js';
 import { readEvents } from './events.js';
-import { tellFailover, tellNoFailover } from './failover-story.js';
+import { tellFailover, tellNoFailover } from './failover-timeline.js';
 import { nodesOf } from './plan.js';
 import { requireRoot } from './queries.js';
 import { COMMAND, Failure, until, waitFor } from './terminal.js';
@@ -57,7 +57,7 @@ export async function terminateLeader(cluster: Cluster, options: Options): Promi
     throw error;
   });
   const verdict = await probe.stop();
-  console.log(`\n${await readStory(cluster, leader, since)}`);
+  console.log(`\n${await readTimeline(cluster, leader, since)}`);
   console.log(`\nWhat the client saw:\n${verdict.report}`);
   console.log(`\n${leader} stays terminated until you run: ${COMMAND} replace`);
   return verdict.status;
@@ -165,8 +165,8 @@ export async function findLeader(cluster: Cluster): Promise<string | null> {
   return status === 0 ? (JSON.parse(out) as { name: string }).name : null;
 }
 
-/** A missing story is no failure: the user may have switched the dashboard off. */
-async function readStory(cluster: Cluster, leader: string, since: number): Promise<string> {
+/** A missing timeline is no failure: the user may have switched the dashboard off. */
+async function readTimeline(cluster: Cluster, leader: string, since: number): Promise<string> {
   const advice = `To see the last failover, run: ${COMMAND} client cluster`;
   try {
     const { events, names } = await readEvents(cluster, since);

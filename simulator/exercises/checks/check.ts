@@ -5,7 +5,7 @@ import type { CallStatus, Playground } from '../../playground/index.js';
 
 export interface Step {
   /** What happens, in sentences that are true for any rule. */
-  readonly story: string;
+  readonly description: string;
   /** What must be true at the end of the step, as a sentence. */
   readonly expected: string;
   /** Statements of the scenario language, separated by semicolons. */
@@ -51,7 +51,7 @@ export const transfer = (node: string): string =>
   `transfer ${node}; until leader is ${node}; wait 300ms`;
 
 export const ADA_LEADS: Step = {
-  story: 'Ada campaigns, and a client writes x=1.',
+  description: 'Ada campaigns, and a client writes x=1.',
   expected: 'Ada must become the leader, and all running nodes must apply the write.',
   run: `${elect('ada')}; set x 1 via ada; until converged`,
 };
@@ -69,7 +69,7 @@ export const FAILOVERS: Check = {
         ['cy', 'ada'],
       ] as const
     ).map(([old, next]) => ({
-      story: `${capitalize(old)} is killed, and ${next} campaigns. A client writes, ${old} returns, and the client reads.`,
+      description: `${capitalize(old)} is killed, and ${next} campaigns. A client writes, ${old} returns, and the client reads.`,
       expected: `${capitalize(next)} must become the leader, both requests must succeed, and ${old} must catch up.`,
       run: `kill ${old}; ${elect(next)}; set x ${next}; start ${old}; until converged; get x expect value ${next}`,
     })),

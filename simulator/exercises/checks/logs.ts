@@ -25,38 +25,38 @@ function adaIsCutOff(entries: number): Step {
   );
   const appends = `, and appends ${entries === 1 ? 'an entry' : `${entries} entries`} that no other node gets`;
   return {
-    story: `Ada is cut off${entries === 0 ? '' : appends}.`,
+    description: `Ada is cut off${entries === 0 ? '' : appends}.`,
     expected: 'Ada must still act as the leader of term 1.',
     run: `isolate ada; ${writes}; wait 300ms; expect role ada leader`,
   };
 }
 
 const BOB_COMMITS: Step = {
-  story: 'Bob campaigns for term 2, and a client writes x=2 there.',
+  description: 'Bob campaigns for term 2, and a client writes x=2 there.',
   expected: 'Bob must become the leader, and commit the write with cy.',
   run: `${elect('bob')}; set x 2 via bob once`,
 };
 
 const CY_TAKES_OVER: Step = {
-  story: 'Bob hands the leadership to cy.',
+  description: 'Bob hands the leadership to cy.',
   expected: 'Cy must become the leader of term 3.',
   run: transfer('cy'),
 };
 
 const returns = (node: string): Step => ({
-  story: `The network heals, ${node} restarts, and the leader sends it entries.`,
+  description: `The network heals, ${node} restarts, and the leader sends it entries.`,
   expected: `The log of ${node} must become equal to the leader's.`,
   run: `heal; ${restart(node)}; until converged; expect logs ${node} leader equal`,
 });
 
 const CY_WINS: Step = {
-  story: 'Cy campaigns. It has all committed entries.',
+  description: 'Cy campaigns. It has all committed entries.',
   expected: 'Cy must become the leader, and x must be 2.',
   run: `${elect('cy')}; get x via cy expect value 2`,
 };
 
 const CY_IS_CUT_OFF: Step = {
-  story: 'Cy campaigns for term 2, is cut off, and appends an entry that no other node gets.',
+  description: 'Cy campaigns for term 2, is cut off, and appends an entry that no other node gets.',
   expected: "Cy must win with bob's vote.",
   run: `${campaign('cy')}; until term bob 2; cut cy -> bob; until leader is cy; wait 100ms`,
 };
@@ -71,7 +71,7 @@ const olderTerm = (length: string, entries: number): Check =>
     adaIsCutOff(entries),
     BOB_COMMITS,
     {
-      story: 'Bob is killed. Ada restarts, reaches cy, and asks for its vote.',
+      description: 'Bob is killed. Ada restarts, reaches cy, and asks for its vote.',
       expected: 'Ada must not win, because it lacks the committed x=2.',
       run: `kill bob; ${adaAsks('cy')}; expect no leader for 500ms`,
     },
@@ -84,12 +84,12 @@ export const NEWER_LOG = [
   check(
     'A candidate has the same last term, and a shorter log',
     {
-      story: 'Bob is killed, and a client writes x=2.',
+      description: 'Bob is killed, and a client writes x=2.',
       expected: 'Ada must commit the write with cy.',
       run: 'kill bob; set x 2 via ada',
     },
     {
-      story: 'Ada is killed. Bob starts again, and asks cy for its vote.',
+      description: 'Ada is killed. Bob starts again, and asks cy for its vote.',
       expected: 'Bob must not win, because it lacks the committed x=2.',
       run: `kill ada; start bob; ${campaign('bob')}; expect no leader for 500ms`,
     },
@@ -98,7 +98,7 @@ export const NEWER_LOG = [
 ];
 
 const adaReaches = (follower: string): Step => ({
-  story: `The link between ada and ${follower} works again. Ada still sends AppendEntries of term 1.`,
+  description: `The link between ada and ${follower} works again. Ada still sends AppendEntries of term 1.`,
   expected: `Ada must step down, and ${follower} must stay with the new leader.`,
   run: `heal ada <-> ${follower}; until role ada follower; heal; until converged`,
 });
@@ -128,7 +128,7 @@ export const MATCHING_LOGS = [
     adaIsCutOff(1),
     CY_IS_CUT_OFF,
     {
-      story: 'Ada restarts, reaches bob, and campaigns for term 3.',
+      description: 'Ada restarts, reaches bob, and campaigns for term 3.',
       expected: 'Ada must win, and copy its log to bob.',
       run: `${adaAsks('bob')}; until version bob y 1`,
     },
@@ -146,13 +146,13 @@ export const COMMIT: readonly Check[] = [
       adaIsCutOff(1),
       CY_IS_CUT_OFF,
       {
-        story:
+        description:
           "Ada restarts, reaches bob, and wins term 3. Bob gets ada's entry of term 1, but none of term 3.",
         expected: 'A majority must now have the entry of term 1.',
         run: `${adaAsks('bob')}; until uncommitted bob; cut ada -> bob; wait 200ms`,
       },
       {
-        story:
+        description:
           'Ada is killed. Cy restarts, reaches bob, and campaigns, with its entry of term 2 at the same index.',
         expected: 'The new leader must have every entry that was committed.',
         run: `kill ada; heal cy -> bob; ${restart('cy')}; ${campaign('cy')}; ${elect('cy')}; until converged`,

@@ -21,7 +21,7 @@ function splitElection(size: number): Check {
     settings: cluster(size),
     steps: [
       {
-        story: `The network separates ${left.join(', ')} from ${right.join(', ')}. Ada and ${rival} campaign.`,
+        description: `The network separates ${left.join(', ')} from ${right.join(', ')}. Ada and ${rival} campaign.`,
         expected: 'At most one of them may become the leader.',
         run: `wait 500ms; ${partition(left, right)}; expire timer ada; expire timer ${rival}; wait 300ms`,
       },
@@ -39,13 +39,13 @@ function smallestMajority(size: number): Check {
     settings: cluster(size, '500ms'),
     steps: [
       {
-        story: `These nodes are down: ${spare.join(', ')}. Ada campaigns. A client writes and reads.`,
+        description: `These nodes are down: ${spare.join(', ')}. Ada campaigns. A client writes and reads.`,
         expected: 'Ada must become the leader and stay it, and the requests must succeed.',
         // The nodes must have met, or they do not found their cluster.
         run: `wait 300ms; ${each(spare, (node) => `kill ${node}`)}; until leader is ada; set x 1 via ada; ${work}`,
       },
       ...spare.map((node) => ({
-        story: `${capitalize(node)} starts, and the client reads again.`,
+        description: `${capitalize(node)} starts, and the client reads again.`,
         expected: 'Ada must stay the leader, and the reads must succeed.',
         run: `start ${node}; ${work}`,
       })),
@@ -59,7 +59,7 @@ function twoCandidates(first: string, second: string, voter: string): Check {
     settings: `${cluster(3)}; draw votes`,
     steps: [
       {
-        story: `${capitalize(first)} and ${second} cannot reach each other. Both campaign in term 1, and ask ${voter}.`,
+        description: `${capitalize(first)} and ${second} cannot reach each other. Both campaign in term 1, and ask ${voter}.`,
         expected: `Exactly one of them must become the leader. If ${voter} voted for both, both would lead, and could commit different entries.`,
         run: `wait 500ms; cut ${first} <-> ${second}; ${campaign(first)}; wait 15ms; expire timer ${second}; wait 300ms; expect leader`,
       },
@@ -77,12 +77,12 @@ function readAtOldLeader(size: number): Check {
     steps: [
       ADA_LEADS,
       {
-        story: `The network separates ${minority.join(', ')} from the others. They elect ${next}, and a client writes x=2 there.`,
+        description: `The network separates ${minority.join(', ')} from the others. They elect ${next}, and a client writes x=2 there.`,
         expected: 'The write must succeed.',
         run: `${partition(minority, majority)}; ${elect(next)}; set x 2 via ${next}`,
       },
       {
-        story: 'Ada does not know of the new leader. A client asks ada for x.',
+        description: 'Ada does not know of the new leader. A client asks ada for x.',
         expected: 'Ada must not answer, because its value is old.',
         run: 'get x via ada expect pending',
       },

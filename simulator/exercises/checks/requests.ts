@@ -13,10 +13,10 @@ import {
 } from './check.js';
 
 /** Reads for two rounds and one more read, so that the next step begins at another node. */
-function readInTurn(story: string, run: string, readers: readonly string[]): Step {
+function readInTurn(description: string, run: string, readers: readonly string[]): Step {
   const count = 2 * readers.length + 1;
   return {
-    story: `${story} A client reads ${count} times.`,
+    description: `${description} A client reads ${count} times.`,
     expected: `The reads must go in turn to ${readers.join(', ')}.`,
     run: `${run}; wait 300ms; ${repeat(count, () => 'get x expect value 1')}`,
     verify: (playground, calls) => {
@@ -66,7 +66,7 @@ const check = (title: string, ...steps: Step[]): Check => ({
 });
 
 const loseAnswers = (keys: readonly string[], option = ''): Step => ({
-  story: `The client writes ${keys.join(', ')}. Ada copies that to its followers, and is killed before it answers.`,
+  description: `The client writes ${keys.join(', ')}. Ada copies that to its followers, and is killed before it answers.`,
   expected: 'Bob must have it in its log.',
   run: `${each(keys, (key) => `set ${key} 1 ${option} as ${key} within 10s`)}; wait 75ms; kill ada; expect uncommitted bob`,
 });
@@ -75,14 +75,14 @@ const changedOnce = (keys: readonly string[]): string =>
   each(keys, (key) => `until call ${key} done; expect version bob ${key} 1`);
 
 const applyOnce = (keys: readonly string[]): Step => ({
-  story: 'Bob becomes the leader, and gets the requests that wait in the proxy.',
+  description: 'Bob becomes the leader, and gets the requests that wait in the proxy.',
   expected: 'Each write must succeed, and change its key exactly once.',
   run: `${elect('bob')}; ${changedOnce(keys)}`,
 });
 
 const arrivesInElection = (request: string, statement: string): Check =>
   check(`A ${request} arrives during an election`, {
-    story: `Ada is killed. The client sends a ${request}. Then bob becomes the leader.`,
+    description: `Ada is killed. The client sends a ${request}. Then bob becomes the leader.`,
     expected: 'The request must wait, and then succeed.',
     run: `kill ada; wait 1s; ${statement} as request within 10s; ${elect('bob')}; until call request done`,
     verify: findErrors,
@@ -102,7 +102,7 @@ export const ELECTION_QUEUE = [
     verify: findErrors,
   }),
   check('A read loses its answer', {
-    story: 'The proxy sends one read to each follower. Cy is killed before it answers.',
+    description: 'The proxy sends one read to each follower. Cy is killed before it answers.',
     expected: 'Both reads must succeed without an error.',
     run: 'wait 300ms; get x as first; get x as second; wait 50ms; kill cy; until call first done; until call second done',
     verify: findErrors,
@@ -117,13 +117,13 @@ export const REPEATED_WRITE = [
   check(
     'A write overtakes an earlier one',
     {
-      story: 'Ada is cut off. A client sends it a write of a. Bob campaigns.',
+      description: 'Ada is cut off. A client sends it a write of a. Bob campaigns.',
       expected: 'Bob must become the leader, without that write.',
       run: `set x 2 via ada; isolate ada; set a 1 via ada as a within 10s; ${elect('bob')}`,
     },
     {
       ...applyOnce([]),
-      story:
+      description:
         'The network heals. The same client writes b, and only then is the lost write of a sent again.',
       run: `heal; until role ada follower; set b 1 via ada as b; ${changedOnce(['b', 'a'])}`,
     },

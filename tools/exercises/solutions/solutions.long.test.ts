@@ -29,7 +29,7 @@ describe.each(EXERCISE_NAMES)('the exercise %s', (name) => {
     expect(failure).not.toBeNull();
     expect(failure?.observed).not.toContain('Violated property');
     const { scenario, texts } = splitLesson(failure?.lesson ?? '');
-    expect(parseTexts(name, texts ?? '').steps.size).toBe(failure?.story.length);
+    expect(parseTexts(name, texts ?? '').steps.size).toBe(failure?.descriptions.length);
     const play = (resolve: typeof rulesOf) => {
       const stage = new PlaygroundStage({ resolve, sha256: () => '' });
       expect(stage.run(parseScenario(name, scenario), { ruleOff: true, fast: true }).passed).toBe(

@@ -1,5 +1,5 @@
 /**
- * The Cluster view. At first it tells one story: the picture, the user's writes, the button that kills the leader, and
+ * The Cluster view. At first it shows only this: the picture, the user's writes, the button that kills the leader, and
  * what has happened. The button Details adds the rest. If the backend is etcd, what etcd does not report is left out.
  */
 import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
@@ -14,7 +14,7 @@ import { Logs } from './logs.js';
 import { NodeTable } from './node-table.js';
 import { Overview } from './overview.js';
 import { Ring } from './ring/ring.js';
-import { Headline, ReplayStory, Story } from './story.js';
+import { Headline, ReplayNarration, Narration } from './narration.js';
 
 export function ClusterView() {
   const status = frame.value?.status;
@@ -36,7 +36,7 @@ export function ClusterView() {
       <section class="panel" aria-label={t('state')}>
         <Headline status={status} />
         {!isOverEtcd.value && <Actions status={status} />}
-        {!isDetailed.value && <Narration status={status} />}
+        {!isDetailed.value && <WhatHappens status={status} />}
         {isDetailed.value && <NodeTable />}
         {isDetailed.value && <Feed />}
       </section>
@@ -44,10 +44,10 @@ export function ClusterView() {
   );
 }
 
-function Narration({ status }: { status: ClusterStatus }) {
-  if (scene.value !== undefined) return <ReplayStory />;
+function WhatHappens({ status }: { status: ClusterStatus }) {
+  if (scene.value !== undefined) return <ReplayNarration />;
   // Steps through a lecture or an election go vote by vote, so they show the events with their reasons.
   const isStepwise =
     cursor.value !== null && (isPresenting.value || findLeader(status) === undefined);
-  return isStepwise ? <NewestEvents /> : <Story status={status} />;
+  return isStepwise ? <NewestEvents /> : <Narration status={status} />;
 }

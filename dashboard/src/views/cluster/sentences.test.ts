@@ -1,5 +1,5 @@
 import type { ClusterStatus, Failover } from '#proto/generated/relevo/v1/status.js';
-import { summariseHealth, tellAnswer, tellStory } from './sentences.js';
+import { summariseHealth, tellAnswer, narrate } from './sentences.js';
 
 const NAMES = ['ada', 'bob', 'cy'];
 const FAILOVER: Failover = {
@@ -32,21 +32,21 @@ function cluster(
   return { atMs: 200_000, members, proxies, health } as unknown as ClusterStatus;
 }
 
-const story = (status: ClusterStatus): string =>
-  tellStory(status, (node) => NAMES[node - 1] ?? '')
+const narration = (status: ClusterStatus): string =>
+  narrate(status, (node) => NAMES[node - 1] ?? '')
     .map(({ text }) => text)
     .join(' ');
 
 test('a failover tells the held requests, the term, and the return of the old leader', () => {
-  const without = story(cluster(['down', 'leader', 'follower']));
+  const without = narration(cluster(['down', 'leader', 'follower']));
   expect(without).toMatch(/ada was lost.* elected bob.* held 1 request.* t2 means term 2/);
   expect(without).not.toMatch(/is back|no majority/);
-  expect(story(cluster(['follower', 'leader', 'follower']))).toContain('ada is back');
+  expect(narration(cluster(['follower', 'leader', 'follower']))).toContain('ada is back');
 });
 
-test('the story never tells of another election than that of the leader shown', () => {
+test('the narration never tells of another election than that of the leader shown', () => {
   const told = (term: number) =>
-    story(cluster(['leader', 'follower', 'follower'], { ...FAILOVER, term }));
+    narration(cluster(['leader', 'follower', 'follower'], { ...FAILOVER, term }));
   expect(told(1)).not.toMatch(/lost|elected|held/);
   expect(told(3)).toMatch(/^The leader ada was lost: its connections closed. t2 means/);
 });
@@ -62,7 +62,7 @@ test('beside a leader that was just elected, an older health does not deny write
 
 test('a leader that handed over was never away', () => {
   const handover = { ...FAILOVER, cause: 'handover' };
-  expect(story(cluster(['follower', 'leader', 'follower'], handover))).not.toContain('is back');
+  expect(narration(cluster(['follower', 'leader', 'follower'], handover))).not.toContain('is back');
 });
 
 test('an outage counts the nodes that run, and tells what ends it', () => {
@@ -71,11 +71,11 @@ test('an outage counts the nodes that run, and tells what ends it', () => {
     votersCounted: 0,
   });
   expect(summariseHealth(status)).toMatchObject({ severity: 'bad', summary: '1 of 3 running' });
-  expect(story(status)).toContain('Bring 1 back to end the outage.');
+  expect(narration(status)).toContain('Bring 1 back to end the outage.');
 });
 
-test('after an outage, the story tells of failed requests', () => {
-  const told = story(cluster(['down', 'leader', 'follower'], OUTAGE));
+test('after an outage, the narration tells of failed requests', () => {
+  const told = narration(cluster(['down', 'leader', 'follower'], OUTAGE));
   expect(told).toMatch(/no majority.* failed/);
   expect(told).not.toContain('held');
 });

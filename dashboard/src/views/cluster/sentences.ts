@@ -68,15 +68,15 @@ const tellCause = ({ cause, from }: Failover, nameOf: (node: number) => string):
   t(CAUSES[cause] ?? 'The leader {name} had a problem.', { name: nameOf(from) });
 
 /** The last failover, and then the present. */
-export function tellStory(status: ClusterStatus, nameOf: (node: number) => string): Sentence[] {
+export function narrate(status: ClusterStatus, nameOf: (node: number) => string): Sentence[] {
   const { members, proxies } = status;
   const { lastFailover: failover, queued = 0 } = proxies[0] ?? {};
   const hold = proxies[0] && findCurrentHold(proxies[0]);
   const voters = members.filter((each) => each.status?.role !== 'learner');
   const sizes = { majority: Math.floor(voters.length / 2) + 1, all: voters.length };
   const up = voters.filter(({ state }) => state === 'up').length;
-  const story: Sentence[] = [];
-  const say = (tone: Severity, text: string) => story.push({ tone, text });
+  const narration: Sentence[] = [];
+  const say = (tone: Severity, text: string) => narration.push({ tone, text });
   const leader = findLeader(status)?.status;
 
   if (up < sizes.majority || leader === undefined) {
@@ -91,9 +91,9 @@ export function tellStory(status: ClusterStatus, nameOf: (node: number) => strin
       );
     else say('warning', t('The first node with {majority} of {all} votes will lead.', sizes));
     say('', t('The proxy holds requests for a while: {count} waiting.', { count: queued }));
-    return story;
+    return narration;
   }
-  // The proxy and the nodes report an election at different moments. The story follows the leader that is shown.
+  // The proxy and the nodes report an election at different moments. The narration follows the leader that is shown.
   if (failover === undefined || failover.term < leader.term) {
     say('', t('The proxy sends writes to the leader, and reads to the followers.'));
   } else if (failover.term > leader.term) {
@@ -122,7 +122,7 @@ export function tellStory(status: ClusterStatus, nameOf: (node: number) => strin
   }
   say('', t('t{term} means term {term}. Each election begins a new term.', { term: leader.term }));
   say('', t('A write is safe when {majority} of {all} nodes have it in their logs.', sizes));
-  return story;
+  return narration;
 }
 
 /** The sentence for one scene of a replay. */

@@ -13,9 +13,9 @@ export interface HostEvent {
 const SYMPTOMS: Code[] = ['node-stopping', 'node-silent', 'node-lost'];
 
 /**
- * Returns the lines of the story, or null if no other node has won an election. `events` begin with the end of the old
- * leader. Only those of the same host must be in order: an election is too fast to compare the clocks of two hosts.
- * The story keeps that order, and orders the hosts by the messages between them.
+ * Returns the lines of the timeline, or null if no other node has won an election. `events` begin with the end of the
+ * old leader. Only those of the same host must be in order: an election is too fast to compare the clocks of two hosts.
+ * The timeline keeps that order, and orders the hosts by the messages between them.
  */
 export function tellFailover(
   oldLeader: string,

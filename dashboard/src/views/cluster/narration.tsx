@@ -17,7 +17,7 @@ import {
 import { t } from '../../texts/translations.js';
 import { displayRole, termClass } from '../labels.js';
 import { Icon } from '../widgets/icon.js';
-import { summariseHealth, tellStep, tellStory } from './sentences.js';
+import { summariseHealth, tellStep, narrate } from './sentences.js';
 
 export function Headline({ status }: { status: ClusterStatus }) {
   const leader = findLeader(status);
@@ -49,16 +49,16 @@ export function Headline({ status }: { status: ClusterStatus }) {
   );
 }
 
-export function Story({ status }: { status: ClusterStatus }) {
+export function Narration({ status }: { status: ClusterStatus }) {
   if (isDisconnected.value) return null;
   const failover = status.proxies[0]?.lastFailover;
   const isShown = failover?.term === findLeader(status)?.status?.term;
   // Members of etcd report no votes.
   const scenes = isShown && !isOverEtcd.value ? findScenes(timeline, status) : [];
   return (
-    <section class="story" aria-label={t('What happens')}>
+    <section class="narration" aria-label={t('What happens')}>
       <ol>
-        {tellStory(status, nodeName).map(({ text, tone }, index) => (
+        {narrate(status, nodeName).map(({ text, tone }, index) => (
           <li key={index} class={tone}>
             {text}
           </li>
@@ -79,11 +79,11 @@ export function Story({ status }: { status: ClusterStatus }) {
 }
 
 /** The steps of a replay so far. The last one is the one that the picture shows. */
-export function ReplayStory() {
+export function ReplayNarration() {
   const [state, current] = [playback.peek(), scene.value];
   const told = state.shows === 'replay' ? state.scenes.slice(0, state.sceneIndex + 1) : [];
   return (
-    <section class="story replayed" aria-label={t('What happens')}>
+    <section class="narration replayed" aria-label={t('What happens')}>
       <ol aria-live="polite">
         {told.map((each, index) => {
           const { text, tone } = tellStep(each.step, nodeName);

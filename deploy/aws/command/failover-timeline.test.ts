@@ -1,5 +1,5 @@
 import { phrase, type Phrase } from '#core/events/phrase.js';
-import { tellFailover, tellNoFailover } from './failover-story.js';
+import { tellFailover, tellNoFailover } from './failover-timeline.js';
 
 const NAMES = new Map(['ada', 'bob', 'cy'].map((name, at) => [at + 1, name]));
 const of = (host: string, ...phrases: Phrase[]) => phrases.map((each) => ({ host, phrase: each }));
@@ -110,7 +110,7 @@ test('it is a handover only if a transfer has begun the election that was won', 
   );
 });
 
-test('without a winner there is no story', () => {
+test('without a winner there is no timeline', () => {
   expect(tellFailover('ada', of('cy', notices(140)), NAMES)).toBeNull();
 });
 

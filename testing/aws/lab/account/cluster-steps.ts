@@ -413,7 +413,7 @@ const restore: Step<Account> = {
   },
 };
 
-export const STORY = [
+export const CLUSTER_STEPS = [
   firstTry,
   bucket,
   up,

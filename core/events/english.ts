@@ -127,7 +127,7 @@ export const ENGLISH = {
   'entries-lost':
     'its disk lost the entries {first} to {last}, which were safely on it: an older copy of the directory was restored, or the drive confirmed what it never wrote · the leader sends them again; check the drive, and never start a node from a copy of its directory',
 
-  // The way of an entry, and of a read. `{key}` is empty unless authentication is known to be disabled.
+  // The write path and the read path. `{key}` is empty unless authentication is known to be disabled.
   'entry-sent':
     'entry {index} (term {term}): {operation} {key} · appended, not committed · sent to {nodes}',
   'entry-unsent':

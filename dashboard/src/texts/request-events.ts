@@ -1,6 +1,6 @@
 /** The part of events.ts that is about requests: their way through the proxy and the log. */
 export const REQUEST_EVENT_TEXTS = {
-  // The way of an entry, and of a read. `{key}` is empty unless users are known to be off.
+  // The write path and the read path. `{key}` is empty unless users are known to be off.
   'entry-sent': [
     'entrada {index} (mandato {term}): {operation} {key} · añadida, sin confirmar · enviada a {nodes}',
     'entrée {index} (mandat {term}) : {operation} {key} · ajoutée, non validée · envoyée à {nodes}',

@@ -1,5 +1,5 @@
 /**
- * Reports the way of a log entry through this node: appended, sent, acknowledged, committed and applied. This class
+ * Reports the write path of a log entry in this node: appended, sent, acknowledged, committed and applied. This class
  * only observes. The limiter decides once for each entry, so an entry has all of its log lines or none.
  */
 import { EventLimiter, REQUEST_LIMITS, type Summary } from '#core/events/limiter.js';

@@ -1,7 +1,7 @@
 /**
  * Builds the endpoints that gRPC and the JSON gateway serve: one endpoint for each row of the table of methods
  * (core/api/methods.ts). A method gets the back end's own handler, or a state machine (machines.ts). If a method has
- * neither, its request goes to the cluster unchanged. `serveCall` shows the way of such a request, for example a put.
+ * neither, its request goes to the cluster unchanged. `serveCall` shows the path of such a request, for example a put.
  */
 import type { Admission } from '#core/admission/admission.js';
 import type { Ticket } from '#core/admission/fair-queue.js';
@@ -67,7 +67,7 @@ export function createEndpoints(proxy: EndpointDependencies): readonly Endpoint[
   });
 }
 
-/** The way of a call with one request and one response, such as a put, from the port to the router and back. */
+/** The path of a call with one request and one response, such as a put, from the port to the router and back. */
 function serveCall(
   { admission, cutOff, shutdown, unread }: EndpointDependencies,
   method: Method,

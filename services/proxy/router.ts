@@ -1,5 +1,5 @@
 /**
- * The router composes the four duties of the proxy: write routing, read balancing, health tracking and the election
+ * The router has four parts: write routing, read balancing, health tracking and the election
  * queue. Events of nodes change the health, and so the routes. Events of clients go to the dispatcher, which sends each
  * request along its route.
  *
@@ -18,7 +18,7 @@ import { FailoverMeter } from './metrics/failover-meter.js';
 import { HoldMeter } from './metrics/hold-meter.js';
 import { ReadBalancing } from './read-balancing.js';
 import { ClientCalls } from './requests/client-calls.js';
-import type { Duties } from './duties.js';
+import type { RouterParts } from './router-parts.js';
 import { Dispatcher } from './requests/dispatcher.js';
 import { recordLostAttempts } from './requests/lost-attempts.js';
 import { Retries } from './requests/retries.js';
@@ -42,7 +42,7 @@ export class Router {
   readonly work: RouterWork = { received: 0, sent: 0, bytes: 0 };
   readonly #config: RouterConfig;
   readonly #ports: RouterPorts;
-  readonly #duties: Duties;
+  readonly #parts: RouterParts;
   readonly #clients: ClientCalls;
   readonly #dispatcher: Dispatcher;
   readonly #retries: Retries;
@@ -60,15 +60,15 @@ export class Router {
     const writes = new WriteRouting(config, rules, health, report);
     const reads = new ReadBalancing(config, rules, report);
     const queue = new ElectionQueue(config);
-    const duties = { writes, reads, health, queue };
+    const parts = { writes, reads, health, queue };
     this.#config = config;
     this.#ports = ports;
-    this.#duties = duties;
+    this.#parts = parts;
     this.#holds = new HoldMeter(report);
     this.#requestEvents = new RequestEvents(health, report);
     this.#clients = new ClientCalls(config, ports, this.work, this.#requestEvents);
-    this.#dispatcher = new Dispatcher(config, rules, duties, this.#clients, this.work, report);
-    this.#retries = new Retries(rules, duties, this.#dispatcher, this.#updateRoutes);
+    this.#dispatcher = new Dispatcher(config, rules, parts, this.#clients, this.work, report);
+    this.#retries = new Retries(rules, parts, this.#dispatcher, this.#updateRoutes);
     this.#failovers = new FailoverMeter(
       () => queue.hasWrites || health.nodes.some((node) => node.requests.writeCount > 0),
     );
@@ -79,7 +79,7 @@ export class Router {
    * `now` is the time in milliseconds, from any monotonic clock.
    */
   handle(event: RouterEvent, now: number): void {
-    const { health, writes, queue } = this.#duties;
+    const { health, writes, queue } = this.#parts;
     this.work.received = this.work.sent = this.work.bytes = 0;
     if (now >= health.checkAt || now >= writes.checkAt) this.#reroute(now);
     this.#applyEvent(event, now);
@@ -98,11 +98,11 @@ export class Router {
 
   /** The same as `view().nodes`, but cheap enough to call for every response. */
   get nodes(): RouterView['nodes'] {
-    return this.#duties.health.nodes;
+    return this.#parts.health.nodes;
   }
 
   view(): RouterView {
-    const { health, writes, reads, queue } = this.#duties;
+    const { health, writes, reads, queue } = this.#parts;
     const { heldCount } = this.#dispatcher.parallelReads;
     return {
       nodes: health.nodes,
@@ -140,13 +140,13 @@ export class Router {
 
   /** `now` must not be before the last event. */
   checkInvariants(now: number): void {
-    const { health, writes, reads, queue } = this.#duties;
-    for (const duty of [health, writes, reads, queue]) duty.checkInvariants();
+    const { health, writes, reads, queue } = this.#parts;
+    for (const part of [health, writes, reads, queue]) part.checkInvariants();
     this.#dispatcher.checkInvariants(now);
   }
 
   checkAtRest(): void {
-    const { health, queue } = this.#duties;
+    const { health, queue } = this.#parts;
     check('the election queue is drained', queue.length === 0 && !this.#isDraining);
     for (const node of health.nodes) node.checkAtRest();
     this.#dispatcher.parallelReads.checkAtRest();
@@ -189,14 +189,14 @@ export class Router {
   }
 
   #applyNodeEvent(event: Extract<RouterEvent, { readonly node: number }>, now: number): void {
-    const node = this.#duties.health.findNode(event.node);
+    const node = this.#parts.health.findNode(event.node);
     if (node === undefined) return;
     switch (event.type) {
       case 'node-connected':
         this.#disconnect(node, now);
         node.connect(event.welcome, now);
         this.#clients.proxySession.setTimeout(event.welcome.sessionTimeoutMs);
-        this.#duties.writes.resetBackoff(node);
+        this.#parts.writes.resetBackoff(node);
         this.#reroute(now);
         return;
       case 'node-lost':
@@ -219,14 +219,14 @@ export class Router {
   }
 
   #tick(now: number): void {
-    this.#duties.health.tick(now);
+    this.#parts.health.tick(now);
     // While the queue drains, ticks follow each other at once. A check at each tick would take back
     // requests that the nodes have only just received.
     if (!this.#isDraining || now >= this.#rerouteAt()) this.#reroute(now);
   }
 
   #setMembers(ids: readonly number[], now: number): void {
-    const { health } = this.#duties;
+    const { health } = this.#parts;
     for (const node of health.nodes) {
       if (!ids.includes(node.id)) this.#disconnect(node, now, 'it is no longer a member');
     }
@@ -246,7 +246,7 @@ export class Router {
   /** The dashboard counts from here. With totals, a follower that once led would show more writes than the leader. */
   #recordElection(term: number): void {
     this.#electedTerm = term;
-    for (const node of this.#duties.health.nodes)
+    for (const node of this.#parts.health.nodes)
       node.countsAtElection = { reads: node.reads, writes: node.writes };
   }
 
@@ -271,7 +271,7 @@ export class Router {
     if (!node.connected) return;
     this.#failovers.recordDisconnect(node.id, now);
     const connection = node.disconnect();
-    this.#duties.health.reportChange(node, reason);
+    this.#parts.health.reportChange(node, reason);
     if (this.#config.limitsLostAttempts) recordLostAttempts(node, connection);
     this.#dispatcher.takeBack(node, 'lost', now, () => true);
   }
@@ -279,12 +279,12 @@ export class Router {
   /** Updates the routes, and takes requests back from the nodes that will not answer them. */
   #reroute(now: number): void {
     this.#updateRoutes(now);
-    this.#duties.writes.replaceStalledWriter(now, this.#updateRoutes);
-    for (const node of this.#duties.health.nodes) this.#retries.checkNode(node, now);
+    this.#parts.writes.replaceStalledWriter(now, this.#updateRoutes);
+    for (const node of this.#parts.health.nodes) this.#retries.checkNode(node, now);
   }
 
   readonly #updateRoutes = (now: number): void => {
-    const { health, writes, reads } = this.#duties;
+    const { health, writes, reads } = this.#parts;
     health.checkNodes(now);
     writes.update(now);
     reads.update(health.nodes, writes.leader);
@@ -292,11 +292,11 @@ export class Router {
   };
 
   #rerouteAt(): number {
-    return Math.min(this.#duties.health.deadline(), this.#duties.writes.deadline());
+    return Math.min(this.#parts.health.deadline(), this.#parts.writes.deadline());
   }
 
   #flushNodes(): void {
-    for (const { id, connected, requests } of this.#duties.health.nodes) {
+    for (const { id, connected, requests } of this.#parts.health.nodes) {
       if (requests.calls.batch.length === 0) continue;
       const batch = requests.calls.takeBatch();
       if (connected) this.#ports.toNode(id, batch);

@@ -1,4 +1,4 @@
-/** The picture shows the four duties of the proxy, and can be read. */
+/** The picture shows the four parts of the router, and can be read. */
 import type { Locator } from 'playwright-core';
 import { Relevo } from '#services/client/index.js';
 import { untilLive } from '../end-to-end/fixture.js';
@@ -55,7 +55,7 @@ function seesReads({ page }: WatchedPage, nodes: number, reads: number): Promise
 }
 
 /** Three nodes lose their majority, so the queue stays full however slow this machine is. */
-async function showDuties(watched: WatchedPage): Promise<void> {
+async function showRouterParts(watched: WatchedPage): Promise<void> {
   const { page } = watched;
   await watched.leader();
   await seesReads(watched, 2, 0);
@@ -94,10 +94,10 @@ export function testPicture(): void {
     const { cluster } = await sharedSite();
     // A new proxy has counted no reads.
     await cluster.kill('proxy');
-    await showDuties(await live());
+    await showRouterParts(await live());
   });
 
-  fullSizeTest('the same in the playground', async () => showDuties(await playground()));
+  fullSizeTest('the same in the playground', async () => showRouterParts(await playground()));
 
   for (const nodes of [1, 5]) {
     fullSizeTest(`each of two proxies shows its own counts, with ${nodes} nodes`, async () => {

@@ -1,4 +1,4 @@
-/** Describes the four duties of the router for the dashboard. A running proxy and the playground both use this. */
+/** Describes the four parts of the router for the dashboard. A running proxy and the playground both use this. */
 import type { ProxyStatus } from '#proto/generated/relevo/v1/status.js';
 import type { RouterView } from '../types.js';
 import { failoverStatus } from './failover-meter.js';

@@ -20,7 +20,7 @@ import {
 } from '#core/envelope/frames.js';
 import { CREDIT_MAX } from '#core/envelope/outgoing-calls.js';
 import { check } from '#core/invariants/checks.js';
-import type { Duties } from '../duties.js';
+import type { RouterParts } from '../router-parts.js';
 import type { TrackedNode } from '../health.js';
 import type { RouterRules } from '../rules.js';
 import type { RouterClient, Report, RetryReason, RouterConfig, RouterWork } from '../types.js';
@@ -68,7 +68,7 @@ export class Dispatcher {
   readonly parallelReads: ParallelReads;
   readonly #config: RouterConfig;
   readonly #rules: RouterRules;
-  readonly #duties: Duties;
+  readonly #parts: RouterParts;
   readonly #clients: ClientCalls;
   readonly #work: RouterWork;
   readonly #report: Report;
@@ -79,16 +79,16 @@ export class Dispatcher {
   constructor(
     config: RouterConfig,
     rules: RouterRules,
-    duties: Duties,
+    parts: RouterParts,
     clients: ClientCalls,
     work: RouterWork,
     report: Report,
   ) {
-    this.monotonicReads = new MonotonicReads(rules, duties);
-    this.parallelReads = new ParallelReads(config, rules, duties.writes);
+    this.monotonicReads = new MonotonicReads(rules, parts);
+    this.parallelReads = new ParallelReads(config, rules, parts.writes);
     this.#config = config;
     this.#rules = rules;
-    this.#duties = duties;
+    this.#parts = parts;
     this.#clients = clients;
     this.#work = work;
     this.#report = report;
@@ -117,7 +117,7 @@ export class Dispatcher {
       if (type !== null) this.#acceptOrReject(this.#createPending(client, request, type, now), now);
       else if (kind === RequestKind.grant) this.#grantCredit(client, request, now);
       else if (kind === RequestKind.cancel) this.#cancel(client, id, now);
-      else this.#clients.reply(connection, replies.pong(id, this.#duties.health.isCutOff));
+      else this.#clients.reply(connection, replies.pong(id, this.#parts.health.isCutOff));
     }
   }
 
@@ -188,11 +188,11 @@ export class Dispatcher {
     const due = this.#clients.proxySession.takeDueRequest(isStopping, now);
     if (due !== null) this.#enqueue(this.#createPending(this.#sessionLink, due, 'write', now), now);
 
-    return hasMoreToReject || (this.#duties.queue.length > 0 && this.#drainQueue(now));
+    return hasMoreToReject || (this.#parts.queue.length > 0 && this.#drainQueue(now));
   }
 
   checkInvariants(now: number): void {
-    const { queue, health } = this.#duties;
+    const { queue, health } = this.#parts;
     const sent = health.nodes.map(({ requests }) => requests.calls.open.values());
     const swept = queue.requests.concat(...sent);
     const unsettled = swept
@@ -212,7 +212,7 @@ export class Dispatcher {
 
   #acceptOrReject(pending: PendingRequest, now: number): void {
     // A new request must not overtake those that wait.
-    const node = this.#duties.queue.hasEarlier(pending) ? null : this.#pickNode(pending);
+    const node = this.#parts.queue.hasEarlier(pending) ? null : this.#pickNode(pending);
     const refusal = this.#findRefusal(pending, node === null, now);
     if (refusal !== null) {
       this.#clients.reject(pending, refusal, now);
@@ -228,7 +228,7 @@ export class Dispatcher {
   #findRefusal(pending: PendingRequest, mustWait: boolean, now: number): Reply | null {
     const { kind, session } = pending.request;
     if (mustWait && !this.#rules.mayQueue(kind, session))
-      return replies.timedOut(pending, /* hasLeader */ false, this.#duties.health, this.#config);
+      return replies.timedOut(pending, /* hasLeader */ false, this.#parts.health, this.#config);
     const refusal = this.#clients.checkLimits(pending, now);
     return refusal ?? (pending.isWatch ? this.#clients.reserveWatch(pending) : null);
   }
@@ -250,7 +250,7 @@ export class Dispatcher {
   /** Returns the node for a request, or null if it must wait. */
   #pickNode(pending: PendingRequest): TrackedNode | null {
     const { type, skipsLeader } = pending;
-    const { writes, reads } = this.#duties;
+    const { writes, reads } = this.#parts;
     const node =
       type === 'write' ? writes.pickNode() : reads.pickNode(skipsLeader ? 'stale' : type);
     return node?.requests.hasRoomFor(pending) === true ? node : null;
@@ -290,12 +290,12 @@ export class Dispatcher {
   }
 
   #enqueue(pending: PendingRequest, now: number): void {
-    this.#setExpiry(pending, this.#duties.queue.add(pending, now));
+    this.#setExpiry(pending, this.#parts.queue.add(pending, now));
   }
 
   /** Sends the queued requests that a node takes now. Returns true if it has stopped at the limit for one event. */
   #drainQueue(now: number): boolean {
-    const { health, reads, queue } = this.#duties;
+    const { health, reads, queue } = this.#parts;
     // In a long outage, a watch with a minimum revision (above 0) may begin at any node, without a leader.
     const isOutage = health.isCutOff && reads.candidates('read').length === 0;
 
@@ -340,7 +340,7 @@ export class Dispatcher {
   #abandon(pending: PendingRequest): void {
     const phase = phaseOf(pending);
     if (phase === 'in-proxy') {
-      this.#duties.queue.remove(pending);
+      this.#parts.queue.remove(pending);
     } else if (phase === 'streaming' || mayWaitLong(pending.request)) {
       pending.node?.withdraw(pending);
     } else if (pending.type === 'read') {
@@ -386,7 +386,7 @@ export class Dispatcher {
     if (pending.isSettled) return;
     if (this.parallelReads.isConfirmed(held))
       this.#settleOrRetry(follower, pending, { ...reply, linearizable: true }, now);
-    else if (follower.hasRoom && this.#duties.reads.candidates('read').includes(follower))
+    else if (follower.hasRoom && this.#parts.reads.candidates('read').includes(follower))
       this.#send(pending, follower, now);
     else this.#enqueue(pending, now);
   }
@@ -409,7 +409,7 @@ export class Dispatcher {
 
     // 3. This node could not serve the request, for example because it is no longer the leader.
     const isOk = reply.outcome === Outcome.ok;
-    if (!isOk && replies.isRetriable(pending, reply, this.#duties.health.hasSuccessorFor(node))) {
+    if (!isOk && replies.isRetriable(pending, reply, this.#parts.health.hasSuccessorFor(node))) {
       // The node gets no new requests until it reports its state again.
       node.isSuspected = true;
       if (reply.outcome === Outcome.unknown) pending.mayHaveHappened = true;
@@ -467,7 +467,7 @@ export class Dispatcher {
   #rejectUnsent(now: number): boolean {
     const limit = this.#config.queueRequestsAtOnce;
     let unsentCount = 0;
-    const rejected = this.#duties.queue.removeUnless(({ attempts }) => {
+    const rejected = this.#parts.queue.removeUnless(({ attempts }) => {
       const wasSent = attempts > 0;
       if (!wasSent) unsentCount += 1;
       const isLeftForNextEvent = unsentCount > limit;
@@ -490,7 +490,7 @@ export class Dispatcher {
 
   /** Fails the requests that have timed out, up to the limit for one event. */
   #sweepTimeouts(now: number): void {
-    const { queue, health } = this.#duties;
+    const { queue, health } = this.#parts;
     const sweep: Sweep = { expiredCount: 0, nextExpiry: Infinity };
 
     const expired = queue.removeUnless((each) => this.#sweepOne(each, sweep, now) === 'stays');
@@ -529,17 +529,17 @@ export class Dispatcher {
 
   /** QUEUE_TIMEOUT is for outages. A request that only waits for its turn may use all of its own timeout. */
   #waitsForBusyNode({ type, losses }: PendingRequest): boolean {
-    const { writes, reads } = this.#duties;
+    const { writes, reads } = this.#parts;
     if (losses !== null) return false;
     return type === 'write' ? writes.writer !== null : reads.candidates(type).length > 0;
   }
 
   #timeOut(pending: PendingRequest, now: number): void {
     if (!pending.isSettled) this.counters.timedOut += 1;
-    const hasLeader = this.#duties.writes.writer !== null;
+    const hasLeader = this.#parts.writes.writer !== null;
     this.#clients.settle(
       pending,
-      replies.timedOut(pending, hasLeader, this.#duties.health, this.#config),
+      replies.timedOut(pending, hasLeader, this.#parts.health, this.#config),
       now,
     );
   }

@@ -20,7 +20,7 @@ import {
   TxnRequest,
 } from '#proto/generated/messages.js';
 import { check, checkEqual } from '#core/invariants/checks.js';
-import type { Duties } from '../duties.js';
+import type { RouterParts } from '../router-parts.js';
 import type { RouterRules } from '../rules.js';
 import type { PendingRequest } from './pending-request.js';
 
@@ -36,16 +36,16 @@ const FAILOVER_MS_MAX = 2_000;
 
 export class MonotonicReads {
   readonly #rules: RouterRules;
-  readonly #duties: Duties;
+  readonly #parts: RouterParts;
   #newestRevision = 0;
   /** Whether a pending request may have a `staleRequest`. */
   #hasRepeated = false;
   /** From this time on, older answers are accepted. It is Infinity while there is a leader. */
   #outageAt = -Infinity;
 
-  constructor(rules: RouterRules, duties: Duties) {
+  constructor(rules: RouterRules, parts: RouterParts) {
     this.#rules = rules;
-    this.#duties = duties;
+    this.#parts = parts;
   }
 
   get newestRevision(): number {
@@ -97,7 +97,7 @@ export class MonotonicReads {
    * The caller must send them again.
    */
   takeBackInOutage(now: number): PendingRequest[] {
-    const { queue, health } = this.#duties;
+    const { queue, health } = this.#parts;
     if (!this.#isOutage(now) || !this.#hasRepeated) return [];
     this.#hasRepeated = false;
     const queued = queue.removeUnless(({ staleRequest }) => staleRequest === null);
@@ -114,14 +114,14 @@ export class MonotonicReads {
   }
 
   checkInvariants(unsettled: readonly PendingRequest[]): void {
-    const hasLeader = this.#duties.writes.writer !== null;
+    const hasLeader = this.#parts.writes.writer !== null;
     checkEqual('an outage comes only without a leader', this.#outageAt === Infinity, hasLeader);
     if (unsettled.some(({ staleRequest, begun }) => staleRequest !== null && !begun))
       check('an outage will take the repeated reads back', this.#hasRepeated);
   }
 
   #isOutage(now: number): boolean {
-    const hasLeader = this.#duties.writes.writer !== null;
+    const hasLeader = this.#parts.writes.writer !== null;
     this.#outageAt = hasLeader ? Infinity : Math.min(this.#outageAt, now + FAILOVER_MS_MAX);
     return now >= this.#outageAt;
   }

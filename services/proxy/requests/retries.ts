@@ -6,7 +6,7 @@ import { METHODS } from '#core/api/methods.js';
 import type { TrackedNode } from '../health.js';
 import type { RouterRules } from '../rules.js';
 import type { RetryReason } from '../types.js';
-import type { Duties } from '../duties.js';
+import type { RouterParts } from '../router-parts.js';
 import type { Dispatcher } from './dispatcher.js';
 import { hasCredit, type PendingRequest } from './pending-request.js';
 
@@ -16,19 +16,19 @@ const TIMEOUT_DOUBLINGS_MAX = 16;
 
 export class Retries {
   readonly #rules: RouterRules;
-  readonly #duties: Duties;
+  readonly #parts: RouterParts;
   readonly #dispatcher: Dispatcher;
   readonly #updateRoutes: (now: number) => void;
 
   /** `updateRoutes` chooses the nodes for writes and reads again, after the health of a node has changed. */
   constructor(
     rules: RouterRules,
-    duties: Duties,
+    parts: RouterParts,
     dispatcher: Dispatcher,
     updateRoutes: (now: number) => void,
   ) {
     this.#rules = rules;
-    this.#duties = duties;
+    this.#parts = parts;
     this.#dispatcher = dispatcher;
     this.#updateRoutes = updateRoutes;
   }
@@ -45,7 +45,7 @@ export class Retries {
    * answer them.
    */
   #checkWrites(node: TrackedNode, now: number): void {
-    const isAbandoned = this.#duties.writes.abandonFormerWriter(node, now);
+    const isAbandoned = this.#parts.writes.abandonFormerWriter(node, now);
     if (!isAbandoned || node.requests.writeCount === 0) return;
     const isRetriableWrite = ({ type, request }: PendingRequest): boolean =>
       type === 'write' && this.#rules.mayRetry(request.kind, request.session);
@@ -53,7 +53,7 @@ export class Retries {
   }
 
   #checkReads(node: TrackedNode, now: number): void {
-    const { health, writes } = this.#duties;
+    const { health, writes } = this.#parts;
     const waitedMs = now - node.requests.readsWaitingSince;
     const timeoutMs = health.readTimeoutMs(node);
     // Reads that stay at the node are checked again after another timeout.
@@ -72,7 +72,7 @@ export class Retries {
    */
   #moveStalledReads(node: TrackedNode, now: number): void {
     const isLate = (pending: PendingRequest): boolean =>
-      isOverdue(pending, now, this.#duties.health.readTimeoutMs(node));
+      isOverdue(pending, now, this.#parts.health.readTimeoutMs(node));
     if (!node.requests.calls.open.values().some(isLate)) return;
     const wasStalled = node.hasStalledReads;
     node.hasStalledReads = true;
@@ -92,7 +92,7 @@ export class Retries {
     now: number,
     shouldMove: (pending: PendingRequest) => boolean = () => true,
   ): number {
-    const { health, reads } = this.#duties;
+    const { health, reads } = this.#parts;
     const isOtherNode = (candidate: TrackedNode): boolean => candidate !== node;
     const isMovable = (pending: PendingRequest): boolean =>
       pending.type !== 'write' &&

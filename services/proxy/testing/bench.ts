@@ -171,7 +171,7 @@ export function createWelcome(node: number, requestsMax = 0, bytesMax = 0): Welc
   };
 }
 
-/** Three healthy nodes at time 0, of which node 1 leads. Tests of a single duty use them without a router. */
+/** Three healthy nodes at time 0, of which node 1 leads. Tests of a single part use them without a router. */
 export function trackNodes() {
   const config: RouterConfig = { ...ROUTER_DEFAULTS, nodes: [1, 2, 3] };
   const health = new Health(config, () => undefined);

@@ -1,7 +1,7 @@
 /**
- * Draws the proxy and its four duties. Each node has a row with its health, and its numbers of writes and reads since
- * the last election. A route leads from the row to the node, and shows what the node gets now. The election queue is
- * below the rows.
+ * Draws the proxy and the four parts of its router. Each node has a row with its health, and its numbers of writes and
+ * reads since the last election. A route leads from the row to the node, and shows what the node gets now. The election
+ * queue is below the rows.
  *
  * All of this is the router's own view, which may be behind the real state of the nodes. A lesson shows only the
  * routes and the length of the queue.

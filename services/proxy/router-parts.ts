@@ -3,8 +3,8 @@ import type { Health } from './health.js';
 import type { ReadBalancing } from './read-balancing.js';
 import type { WriteRouting } from './write-routing.js';
 
-/** The four duties of the proxy. `Router` creates them. */
-export interface Duties {
+/** The parts of the router that decide where a request goes, and when. `Router` creates them. */
+export interface RouterParts {
   readonly writes: WriteRouting;
   readonly reads: ReadBalancing;
   readonly health: Health;

@@ -3,10 +3,10 @@
  * address after its connection has closed. So a client that reconnects again and again can't use up the sessions of the
  * cluster. A session that was not used for `IDLE_MS_MAX` does not count, because it has expired or will expire soon.
  */
+import { NO_SESSION } from '../api/sessions.js';
 import { check, checkEqual } from '../invariants/checks.js';
 import { RequestKind, type Reply, type Request } from '../envelope/frames.js';
 
-const NO_SESSION = 0;
 const IDLE_MS_MAX = 300_000;
 /** The time of a session's last use is updated at most this often, because each update reorders the sessions. */
 const TOUCH_INTERVAL_MS = 1_000;

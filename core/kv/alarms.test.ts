@@ -4,11 +4,11 @@ import { ALARMS_MAX } from './alarms.js';
 import type { Applied } from './commands/command.js';
 import { Driver, put, storeFrom } from './testing/driver.js';
 
-const NO_SESSION = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
+const WITHOUT_SESSION = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
 
 function activate(driver: Driver, member: string): Applied {
   const operation = { kind: 'alarm', activates: true, member, type: AlarmType.NOSPACE } as const;
-  return driver.apply({ ...NO_SESSION, operation });
+  return driver.apply({ ...WITHOUT_SESSION, operation });
 }
 
 function listed({ store }: Driver): unknown {
@@ -21,7 +21,7 @@ test('an alarm survives a snapshot', () => {
   activate(driver, '18446744073709551615');
   const restored = new Driver(storeFrom(driver.lines(), driver.store.appliedIndex));
   expect(listed(restored)).toEqual([{ memberID: 2n ** 64n - 1n, alarm: AlarmType.NOSPACE }]);
-  expect(restored.apply({ ...NO_SESSION, operation: put('a', '1') })).toMatchObject({
+  expect(restored.apply({ ...WITHOUT_SESSION, operation: put('a', '1') })).toMatchObject({
     code: 'no-space',
   });
 });

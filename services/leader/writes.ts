@@ -11,6 +11,7 @@
  * or a session. So the requests that depend on logins or sessions wait in the same throttle until the leader has caught
  * up.
  */
+import { NO_SESSION } from '#core/api/sessions.js';
 import {
   clampTime,
   isLoggedIn,
@@ -52,7 +53,6 @@ import { checkSessionAccess, computeChecksum } from './session-access.js';
 import { Sessions } from './sessions.js';
 import { WriteThrottle, type WaitingWrite } from './write-throttle.js';
 
-const NO_SESSION = 0;
 const LONG_READ_REFUSAL = refused(
   'invalid',
   'this request changes nothing and visits many keys; send it as a read.',

@@ -5,8 +5,9 @@
  * Each command has exactly one text. `Store` parses the text for each committed entry that came from another node or
  * from the disk. A simple put, also with a time to live, has a fast path, because it is the most frequent command.
  */
+import { NO_SESSION } from '../../api/sessions.js';
 import { flatten } from '../text/conversions.js';
-import { NO_SESSION, type Command, type Write } from './command.js';
+import { type Command, type Write } from './command.js';
 import {
   readCount,
   Malformed,

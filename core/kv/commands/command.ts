@@ -6,9 +6,6 @@ import type { Member } from '../members.js';
 import type { WriteOperation, WriteResult } from '../operations/index.js';
 import type { ByteString, LeaseId, LogIn, Refused } from '../types.js';
 
-/** A write with this session id is not deduplicated. Its sequence numbers are 0. */
-export const NO_SESSION = 0;
-
 export type Command =
   | {
       readonly kind: 'write';

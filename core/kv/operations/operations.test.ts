@@ -59,7 +59,13 @@ const USERS: Readonly<Record<string, readonly Permission[]>> = {
   'owner of a': [{ key: 'a', end: null, access: 'read-write' }],
 };
 
-const NO_SESSION = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, timeMs: 1 } as const;
+const WITHOUT_SESSION = {
+  kind: 'write',
+  session: 0,
+  sequence: 0,
+  lowestAwaited: 0,
+  timeMs: 1,
+} as const;
 
 /**
  * Three keys, of which `c` has a lease; users with their own roles; authentication is on.
@@ -69,12 +75,12 @@ function world(values: readonly string[]): () => Driver {
   const driver = new Driver();
   const change = (details: Partial<AuthChange>): Applied => {
     const blank = { kind: 'auth', user: '', role: '', verifier: '', permission: null };
-    return driver.apply({ ...NO_SESSION, operation: { ...blank, ...details } as AuthChange });
+    return driver.apply({ ...WITHOUT_SESSION, operation: { ...blank, ...details } as AuthChange });
   };
-  driver.apply({ ...NO_SESSION, operation: { kind: 'grant', lease: LEASE, ttl: 9 } });
+  driver.apply({ ...WITHOUT_SESSION, operation: { kind: 'grant', lease: LEASE, ttl: 9 } });
   KEYS.forEach((key, at) =>
     driver.apply({
-      ...NO_SESSION,
+      ...WITHOUT_SESSION,
       operation: put(key, values[at] ?? '', { lease: key === 'c' ? LEASE : 0 }),
     }),
   );
@@ -124,7 +130,10 @@ function selectionOf(writes: readonly WriteOperation[]): WriteOperation[] {
 }
 
 function run({ store }: Driver, operation: WriteOperation, more: Partial<Write>): Applied {
-  return store.apply(store.appliedIndex + 1, encodeCommand({ ...NO_SESSION, operation, ...more }));
+  return store.apply(
+    store.appliedIndex + 1,
+    encodeCommand({ ...WITHOUT_SESSION, operation, ...more }),
+  );
 }
 
 function responseOf(operation: WriteOperation, applied: Applied): Uint8Array | string {
@@ -235,11 +244,11 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', (row) =>
       ({ operation }) => operation,
     );
     for (const operation of [...writes, ...extreme.filter(isWrite)]) {
-      const command = { ...NO_SESSION, operation, user: 'ada' };
+      const command = { ...WITHOUT_SESSION, operation, user: 'ada' };
       expect(checkedText(command)).toBe(encodeCommand(command));
     }
     for (const operation of writes)
-      expect(describeCommand({ ...NO_SESSION, operation })).toMatch(/^.+$/);
+      expect(describeCommand({ ...WITHOUT_SESSION, operation })).toMatch(/^.+$/);
   });
 
   test('changes nothing if it is refused, and otherwise makes at most one revision, which watches get', () => {
@@ -281,7 +290,7 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', (row) =>
       let applied = store.beginApply(
         store.appliedIndex + 1,
         '',
-        { ...NO_SESSION, operation, ...root },
+        { ...WITHOUT_SESSION, operation, ...root },
         1,
       );
       while (applied === null) applied = store.continueApply();
@@ -335,7 +344,7 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', (row) =>
       const forbidden = needsOnlyLogin ? { ...id, user: LOGIN_ENDED } : id;
       // The leader refuses it before the log, and before it hashes a password.
       expect(
-        driver.store.authorizeWrite({ ...NO_SESSION, ...forbidden, operation }),
+        driver.store.authorizeWrite({ ...WITHOUT_SESSION, ...forbidden, operation }),
       ).not.toBeNull();
       expect(run(driver, operation, forbidden).kind).toBe('refused');
     }

@@ -4,9 +4,10 @@
  * duplicate gets the stored answer, or a refusal that says that the write's outcome is unknown. `Store` passes every
  * write through this file.
  */
+import { NO_SESSION } from '../../api/sessions.js';
 import { checkAlarms } from '../alarms.js';
 import { memoryOfAnswerWith, packAnswer, unpackAnswer, type Answer } from './stored-answer.js';
-import { NO_SESSION, type Write } from '../commands/command.js';
+import { type Write } from '../commands/command.js';
 import { checkPermission, writeDefinition, type WriteResult } from '../operations/index.js';
 import { changeMember, recordChange, type MemberChange } from '../operations/change-member.js';
 import { executeSinglePut } from '../operations/put.js';

@@ -2,8 +2,9 @@
  * Random commands for property tests. A list of numbers determines every choice, so fast-check can shrink the numbers.
  * There are only a few keys and small numbers, so that the commands affect each other.
  */
+import { NO_SESSION } from '../../api/sessions.js';
 import { compaction } from '../commands/command-text.js';
-import { NO_SESSION, type Command } from '../commands/command.js';
+import { type Command } from '../commands/command.js';
 import type { WriteOperation } from '../operations/index.js';
 import type {
   ByteString,

@@ -3,16 +3,11 @@
  * flight until `endAttempt`. A retry returns the call to the queue. The call is settled when its caller has the final
  * result. After a timeout or a cancellation, a settled call may still be in flight.
  */
+import { NO_SESSION } from '#core/api/sessions.js';
 import { Outcome, RequestKind, serverTimeoutMs, type Caller } from '#core/envelope/frames.js';
 import { loadPosition, type OutgoingCalls } from '#core/envelope/outgoing-calls.js';
 import { FlowControlledCall } from './flow-controlled-call.js';
-import {
-  FIRST_SEQUENCE,
-  NO_SEQUENCE,
-  NO_SESSION,
-  type NewCall,
-  type RequestId,
-} from './session-types.js';
+import { FIRST_SEQUENCE, NO_SEQUENCE, type NewCall, type RequestId } from './session-types.js';
 
 /** The requests that the session makes for itself. */
 export type SessionPurpose = 'open' | 'keep-alive' | 'close';

@@ -4,12 +4,13 @@
  * New writes follow as soon as a session is open and gives them sequence numbers. Reads come last.
  * The queue also sends the requests that open, keep alive and close the session.
  */
+import { NO_SESSION } from '#core/api/sessions.js';
 import { METHODS } from '#core/api/methods.js';
 import { NO_BYTES, RequestKind } from '#core/envelope/frames.js';
 import type { OutgoingCalls } from '#core/envelope/outgoing-calls.js';
 import { check, checkEqual } from '#core/invariants/checks.js';
 import { byArrival, PendingCall, type SessionPurpose } from './pending-call.js';
-import { NO_SEQUENCE, NO_SESSION, type SessionConfig } from './session-types.js';
+import { NO_SEQUENCE, type SessionConfig } from './session-types.js';
 import type { WriteSession } from './write-session.js';
 
 /** Cancelled calls stay in the queue until their payloads and their overhead exceed this size. */

@@ -2,6 +2,7 @@
  * The contract of `ClientSession`: its configuration, its input events, its ports (the callbacks that do its I/O), and
  * the results of calls. A long answer is a response of several messages, such as a large range or a watch.
  */
+import { NO_SESSION } from '#core/api/sessions.js';
 import {
   UNANSWERED_WRITES_MAX,
   type Caller,
@@ -49,8 +50,7 @@ export interface RequestId {
   readonly lowestAwaited?: number;
 }
 
-/** These values stand for "none" on the wire (envelope.proto). */
-export const NO_SESSION = 0;
+/** The sequence number of a request without a session (envelope.proto). */
 export const NO_SEQUENCE = 0;
 export const FIRST_SEQUENCE = 1;
 

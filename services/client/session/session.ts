@@ -16,6 +16,7 @@
  * | given up | yes     | yes       | `#outgoing`           | done, at its late result or the connection's end |
  * | done     | yes     | no        |                       |                                                  |
  */
+import { NO_SESSION } from '#core/api/sessions.js';
 import { restateAsUnknown } from '#core/api/messages.js';
 import {
   hidesEarlierAttempt,
@@ -44,7 +45,6 @@ import {
 } from './retry-policy.js';
 import { SESSION_RULES, type SessionRules } from './session-rules.js';
 import {
-  NO_SESSION,
   type NewCall,
   type SessionConfig,
   type SessionEvent,

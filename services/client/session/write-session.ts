@@ -3,11 +3,12 @@
  * which the nodes deduplicate retries. The session is opened for the first write, kept alive, and forgotten when it has
  * expired. The window is the range of sequence numbers whose answers the server must keep.
  */
+import { NO_SESSION } from '#core/api/sessions.js';
 import { Outcome, type Caller, type Reply } from '#core/envelope/frames.js';
 import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 import type { PendingCall } from './pending-call.js';
 import type { SessionRules } from './session-rules.js';
-import { FIRST_SEQUENCE, NO_SEQUENCE, NO_SESSION } from './session-types.js';
+import { FIRST_SEQUENCE, NO_SEQUENCE } from './session-types.js';
 
 /** With three keep-alives in each timeout, one may be lost without harm. */
 const KEEP_ALIVES_PER_TIMEOUT = 3;

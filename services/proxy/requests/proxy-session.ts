@@ -6,6 +6,7 @@
  * The session is opened for the first write, kept alive, and closed when the proxy stops. The dispatcher sends these
  * requests like any other. Times are milliseconds on the router's clock.
  */
+import { NO_SESSION } from '#core/api/sessions.js';
 import {
   emptyRequest,
   failure,
@@ -19,7 +20,6 @@ import {
 import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 import type { PendingRequest } from './pending-request.js';
 
-const NO_SESSION = 0;
 const FIRST_SEQUENCE = 1;
 /** With three keep-alives in each timeout, one may be lost without harm. */
 const KEEP_ALIVES_PER_TIMEOUT = 3;

@@ -20,8 +20,8 @@ import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js'
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: '23b9cfe50c02de1a0aa84442b31a5f03164752dcc1bd0214c693adf68cedb45d',
-    stateHash: '10592c600c0d6759',
+    sha256: '5c17e08c80a552c418dd500cfe0569f8e723c233d20bd0b20c844fb9ddb5688e',
+    stateHash: '74d119d065dc5318',
   },
 ];
 

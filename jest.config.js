@@ -6,6 +6,13 @@ import process from 'node:process';
  */
 const isRequested = process.argv.slice(2).some((word) => /\.long\b/.test(word));
 
+/**
+ * swc returns a separate source map as a string, which Jest's coverage ignores: it would report the lines of the
+ * compiled code. Jest parses an inline map, but such maps slow down each test file. So only coverage uses them.
+ */
+const hasCoverage = process.argv.slice(2).some((word) => /^--(collect-?)?coverage/i.test(word));
+const sourceMaps = hasCoverage ? 'inline' : true;
+
 if (!isRequested) {
   // A quick run tries fewer inputs than CI. See testing/jest/size.ts.
   process.env.TEST_SIZE ??= '0.05';
@@ -36,10 +43,7 @@ export default {
   testRegex: '\\.test\\.ts$',
   testPathIgnorePatterns: isRequested ? [] : ['\\.long\\.test\\.ts$'],
   transform: {
-    '\\.ts$': [
-      '@swc/jest',
-      { jsc: { target: 'es2022' }, sourceMaps: true, inlineSourcesContent: false },
-    ],
+    '\\.ts$': ['@swc/jest', { jsc: { target: 'es2022' }, sourceMaps, inlineSourcesContent: false }],
   },
   extensionsToTreatAsEsm: ['.ts'],
   resolver: './testing/jest/resolver.cjs',

@@ -69,6 +69,13 @@ test('an error of the reader ends the call, and nothing more is read', async () 
   expect(read).toBe(1);
 });
 
+test('a result that cannot be converted rejects its call', async () => {
+  const failing = (): string => {
+    throw new Error('the response is malformed');
+  };
+  await expect(ask(() => undefined, failing)).rejects.toThrow('the response is malformed');
+});
+
 test('the calls of one turn leave together, in order, and before a later event', async () => {
   const batches: number[][] = [];
   const send = (requests: Request[]) =>

@@ -32,6 +32,12 @@ const ok = ({ id }: Request, payload: Uint8Array = NO_BYTES): Reply => ({
   payload,
 });
 
+/** Selects the tokens that the proxy no longer accepts for a write. */
+let isExpired: (token: string | undefined) => boolean;
+beforeEach(() => {
+  isExpired = (token) => token === 'token 1';
+});
+
 /** Connects to a proxy at which the first login has ended when a write arrives. It accepts `loginsMax` logins. */
 async function connect(
   outcome: Outcome,
@@ -50,8 +56,15 @@ async function connect(
     // Each response begins with its header, so this is also an empty answer to any read.
     if (request.kind !== RequestKind.write) return ok(request, encode(PutResponse, { header }));
     writes.push(request);
-    if (request.caller?.token === 'token 1')
-      return failure(request.id, outcome, 'login-expired', '');
+    // Only an attempt with the first token can have been carried out.
+    const token = request.caller?.token;
+    if (isExpired(token))
+      return failure(
+        request.id,
+        token === 'token 1' ? outcome : Outcome.refused,
+        'login-expired',
+        '',
+      );
     return ok(request, encode(PutResponse, { header }));
   };
   const transport: Transport = {
@@ -86,6 +99,23 @@ test('a write that may have happened is not called refused if the new login fail
   });
   await relevo.close();
 });
+
+test.each([
+  [Outcome.refused, { outcome: 'refused' }],
+  [Outcome.unknown, { outcome: 'unknown', requestId: '7:1' }],
+])(
+  'a write whose logins all end gives up, with the outcome of its first attempt: %i',
+  async (outcome, expected) => {
+    isExpired = () => true;
+    const { relevo, writes } = await connect(outcome, Infinity);
+    await expect(relevo.put('a', '1')).rejects.toMatchObject({
+      code: 'login-expired',
+      ...expected,
+    });
+    expect(writes).toHaveLength(4);
+    await relevo.close();
+  },
+);
 
 test('a refused write does not become unknown because the new login is', async () => {
   const { relevo } = await connect(Outcome.refused, 1, Outcome.unknown);

@@ -3,10 +3,13 @@
  * clock advances only a few milliseconds per request, so leases and sessions do not expire.
  */
 import { asAdmitted } from '#core/admission/admission.js';
+import { METHODS, type MethodName } from '#core/api/methods.js';
 import {
   emptyReply,
+  failure,
   Outcome,
   RequestKind,
+  type ErrorCode,
   type Reply,
   type Request,
 } from '#core/envelope/frames.js';
@@ -89,6 +92,8 @@ export class MemoryNode implements Transport {
   readonly #replica: Replica;
   readonly #connections = new Map<number, Connection>();
   readonly #completions: DiskCompletion[] = [];
+  /** The failures that the next requests get, each for one request of its method. */
+  readonly #failures: { method: number; outcome: Outcome; code: ErrorCode }[] = [];
   #lastConnection = NO_CONNECTION;
   #now = 0;
 
@@ -133,6 +138,16 @@ export class MemoryNode implements Transport {
     return this.#replica.store.revision;
   }
 
+  /** How many failures of `failNext` no request has got yet. */
+  get failuresLeft(): number {
+    return this.#failures.length;
+  }
+
+  /** Answers the next request of this method with an error, and does not carry it out. */
+  failNext(method: MethodName, outcome: keyof typeof Outcome, code: ErrorCode): void {
+    this.#failures.push({ method: METHODS[method].number, outcome: Outcome[outcome], code });
+  }
+
   dial(_endpoint: string, events: LinkEvents): Link {
     const connection = ++this.#lastConnection;
     if (this.down) setImmediate(() => events.lost('connection refused', false));
@@ -158,6 +173,13 @@ export class MemoryNode implements Transport {
   #receive(connection: number, request: Request): void {
     const { id, kind, sequence } = request;
     if (this.ignoresReads && kind === RequestKind.read) return;
+    const planned = this.#failures.find(({ method }) => method === request.method);
+    if (planned !== undefined) {
+      this.#failures.splice(this.#failures.indexOf(planned), 1);
+      this.#reply(connection, [failure(id, planned.outcome, planned.code, 'the test says so')]);
+      return;
+    }
+
     const isWrite = kind === RequestKind.write;
     if (isWrite ? this.mute : this.deaf && kind === RequestKind.leaderRead) {
       this.#connections.get(connection)?.unanswered.add(id);

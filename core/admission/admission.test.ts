@@ -349,3 +349,11 @@ test('stale reads do not wait behind the linearizable reads of their address', (
     false,
   ]);
 });
+
+test('a malformed request is refused, and its connection goes on', () => {
+  const { send, admitted, refused } = new Server().connect(USER);
+  send(1, { method: METHODS.Txn.number, payload: Buffer.alloc(9_999, 0xff) });
+  send(1, { method: METHODS.Put.number }, 2);
+  expect(refused).toMatchObject([{ id: 1, outcome: Outcome.refused, code: 'malformed' }]);
+  expect(admitted).toMatchObject([{ id: 2 }]);
+});

@@ -280,6 +280,12 @@ test('a node stops before a committed entry that it cannot read', () => {
   expect(failures).toEqual([{ type: 'unreadable-entry', message }]);
 });
 
+test('a put with an unreadable key stops the node in the same way, although the node describes it first', () => {
+  const [node, first] = followerWith([commandBody('"put":{"key64":"?","value":"v"}')]);
+  expect(node.replica.store.appliedIndex).toBe(first - 1);
+  expect(node.replica.state().problem).toBe('unreadable-entry');
+});
+
 test('a snapshot with a line that no node could read is given up, and the log stays', () => {
   useNativeCrc32(zlib.crc32);
   const marker = { kind: 'snapshot' } as const;

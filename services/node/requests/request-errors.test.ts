@@ -1,6 +1,8 @@
 /** An unexpected error while a node reads or answers a request ends only that request. */
-import { Outcome, type Reply } from '#core/envelope/frames.js';
+import { METHODS } from '#core/api/methods.js';
+import { Outcome, RequestKind, type Reply } from '#core/envelope/frames.js';
 import { StoredPair } from '#core/kv/data/stored-pair.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 import { copies, useCopies } from '#core/protobuf/index.js';
 import { encodeRequest } from '#services/client/session/encoded-request.js';
 import type { EncodedRequest } from '#services/client/index.js';
@@ -66,4 +68,21 @@ test('an open watch whose next message can not be encoded ends', () => {
   const replies = askWithBug(leader, encodeRequest('Put', { key: 'a' }), 'copy');
   expect(replies).toMatchObject([{ outcome: Outcome.ok }, { id, code: 'internal' }]);
   expect(leader.handler.reads.watches.size).toBe(0);
+});
+
+test('a long read that cannot begin ends, and holds no memory', () => {
+  const memory = new ClientMemory(1 << 20);
+  const wallClockMs = (): never => {
+    throw new RangeError('a bug');
+  };
+  const leader = new LoneLeader(100, { clientMemory: memory, wallClockMs });
+  const reply = leader.ask(RequestKind.read, { method: METHODS.Snapshot.number });
+  expect(reply).toMatchObject({ code: 'internal', more: false });
+  expect([memory.bytes, leader.handler.waiting]).toEqual([0, 0]);
+});
+
+test('a transaction that is cut off is refused, and does not stop the node', () => {
+  const txn = encodeRequest('Txn', { success: [{ requestPut: { key: 'a', value: '1' } }] });
+  const reply = new LoneLeader().ask(txn.kind, { ...txn, payload: txn.payload.subarray(0, -1) });
+  expect(reply).toMatchObject({ outcome: Outcome.refused, code: 'malformed' });
 });

@@ -1,4 +1,4 @@
-import { encode } from '#core/protobuf/index.js';
+import { encode, MalformedMessage } from '#core/protobuf/index.js';
 import {
   EventType,
   LeaderRequest,
@@ -60,6 +60,17 @@ test('a cancelled call leaves the key of an earlier call with the same lease', (
   call.tell('cancelled');
   expect(call.sent.map(({ method }) => method)).toEqual(['Txn', 'Range']);
   expect(call.ended?.code).toBe('cancelled');
+});
+
+test('a candidate that cannot read a response deletes its key, and only then throws', () => {
+  const call = lock(7);
+  call.respond(TxnResponse, { header: { revision: 5 }, succeeded: true });
+  const result = { outcome: 'ok', payload: Uint8Array.of(0xff) } as const;
+  call.machine.handle({ type: 'result', id: call.sent.at(-1)?.id ?? 0, result }, 0);
+  expect(call.sent.at(-1)?.request).toMatchObject({
+    success: [{ requestDeleteRange: { key: 'a/7' } }],
+  });
+  expect(() => call.respond(TxnResponse, {})).toThrow(MalformedMessage);
 });
 
 test("the errors have etcd's texts", () => {

@@ -153,12 +153,12 @@ export class OutgoingCalls<Call extends OutgoingCall> {
   /**
    * Allows `credit` more messages of an open call. A credit of 0 asks a watch for a message. A node ignores a grant
    * while the call waits there, for example for ReadIndex. So the credit is held back until the first message, which
-   * also answers a grant of 0. Only mutation tests pass another `mayGrant`.
+   * also answers a grant of 0.
    */
-  grant(id: number, credit: number, mayGrant = onlyIfServed): void {
+  grant(id: number, credit: number): void {
     const call = this.open.get(id);
     if (call === undefined) return;
-    if (mayGrant(call.isServed)) {
+    if (call.isServed) {
       const request = emptyRequest(id, RequestKind.grant);
       request.credit = credit;
       this.batch.push(request);
@@ -188,8 +188,6 @@ export class OutgoingCalls<Call extends OutgoingCall> {
 
 /** Ids are never reused, so a late reply cannot be mistaken for the reply to a newer call. */
 const incrementId: NextId = (last) => last + 1;
-
-const onlyIfServed = (isServed: boolean): boolean => isServed;
 
 /** Chooses the id of the next call. `isFree` returns true if no open call has the given id. */
 export type NextId = (last: number, isFree: (id: number) => boolean) => number;

@@ -17,12 +17,6 @@ export interface StateRules {
   expiresOnlySameGrant(granted: number, grantSeenByLeader: number): boolean;
   /** A key expires by the time in a log entry, and not by the clock of the node that applies the entry. */
   isDue(deadlineMs: number, entryTimeMs: number): boolean;
-  /** The record of a removed member is deleted, so that the node may return with another data directory. */
-  forgetsRemovedMembers(): boolean;
-  /** A restored state includes the sessions of the snapshot (dissertation, 6.3). */
-  restoresSessions(): boolean;
-  /** A state restored from the snapshot at an index has applied the entries up to that index. */
-  appliedBySnapshot(index: number): number;
   /**
    * Returns the revision up to which versions may be freed. An open snapshot, range or watch still needs the versions
    * from `oldestNeeded` on, which is Infinity if there is no such reader.
@@ -30,8 +24,6 @@ export interface StateRules {
   oldestRevisionToKeep(compactedRevision: number, oldestNeeded: number): number;
   /** A write may add data only while the memory of the state is below the quota. Both are in bytes. */
   hasSpace(memory: number, quota: number): boolean;
-  /** One slice of an entry does at most the `units` of work that the caller allows (`work.ts`). */
-  sliceOf(units: number): number;
 }
 
 export const productionRules = Object.freeze<StateRules>({
@@ -41,10 +33,6 @@ export const productionRules = Object.freeze<StateRules>({
     lastActivity <= activitySeenByLeader,
   expiresOnlySameGrant: (granted, grantSeenByLeader) => granted === grantSeenByLeader,
   isDue: (deadlineMs, entryTimeMs) => deadlineMs <= entryTimeMs,
-  forgetsRemovedMembers: () => true,
-  restoresSessions: () => true,
-  appliedBySnapshot: (index) => index,
   oldestRevisionToKeep: Math.min,
   hasSpace: (memory, quota) => memory < quota,
-  sliceOf: (units) => units,
 });

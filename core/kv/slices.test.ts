@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { encodeCommand } from './commands/command-text.js';
-import { productionRules } from './rules.js';
 import { Store } from './store.js';
 import { Choices, someCommand, someOperation, type CommandContext } from './testing/commands.js';
 import { Driver, EVERYTHING, put, range, remove, txn } from './testing/driver.js';
@@ -125,13 +124,6 @@ describe('an entry that takes several slices', () => {
     });
     expect(slices.length).toBeGreaterThan(100);
     expect(Math.max(...slices)).toBeLessThanOrEqual(110);
-  });
-
-  test('without the rule, all of it is one step', () => {
-    const rules = { ...productionRules, sliceOf: () => Infinity };
-    const driver = new Driver(rules);
-    for (let n = 0; n < 1_000; n++) driver.do(put(`k${String(n)}`, 'x'));
-    expect(inSlices(driver.store, remove('k', 'l'), 100).slices).toHaveLength(1);
   });
 });
 

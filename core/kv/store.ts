@@ -103,20 +103,16 @@ export class Store {
     this.#appliedIndex = appliedIndex;
   }
 
-  /** Restores the state from lines that `restorer` has already received. Throws `SnapshotMalformed`. */
+  /**
+   * Restores the state from lines that `restorer` has already received. The state includes the sessions of the snapshot
+   * (dissertation, 6.3), and has applied the entries up to `appliedIndex`. Throws `SnapshotMalformed`.
+   */
   static restored(
     restorer: SnapshotRestorer,
     appliedIndex: number,
     rules: StateRules = productionRules,
   ): Store {
-    const restored = restorer.takeState();
-    const sessions = rules.restoresSessions() ? restored.sessions : new SessionTable();
-    return new Store(
-      rules,
-      restorer.counter,
-      { ...restored, sessions },
-      rules.appliedBySnapshot(appliedIndex),
-    );
+    return new Store(rules, restorer.counter, restorer.takeState(), appliedIndex);
   }
 
   /**
@@ -280,13 +276,13 @@ export class Store {
     return applied;
   }
 
+  /** One slice of the entry does at most the `sliceUnits` of work that the caller allows (`work.ts`). */
   #beginSlices(
     index: number,
     command: Stamped,
-    units: number,
+    sliceUnits: number,
     steps: Steps<Applied>,
   ): Applied | null {
-    const sliceUnits = this.#state.rules.sliceOf(units);
     this.#phase = { kind: 'applying', command, index, sliceUnits, steps };
     return this.continueApply();
   }
@@ -365,7 +361,7 @@ export class Store {
     const state = this.#state;
     state.highestMember = Math.max(state.highestMember, ...nodes);
 
-    if (!state.rules.forgetsRemovedMembers()) return;
+    // Without its record, a removed node may return with another data directory.
     for (const node of state.members.keys()) if (!nodes.includes(node)) state.members.delete(node);
     state.quota = computeQuota(state.members);
   }

@@ -86,17 +86,10 @@ export class LeaderDuties {
   #expiriesHeldUntilIndex = 0;
   #wasPostponed = false;
 
-  /**
-   * `leaseLifetimeMs` gives the time until a lease expires if no keep-alive arrives. In production, this is its TTL.
-   */
-  constructor(
-    config: LeaderConfig,
-    now: number,
-    leaseLifetimeMs: (ttlMs: number, grantIndex: number) => number = (ttlMs) => ttlMs,
-  ) {
+  constructor(config: LeaderConfig, now: number) {
     this.#compactions = new CompactionSchedule(config.history);
     this.sessions = new Expiry(sessionExpiry(config.sessionTimeoutMs));
-    this.leases = new Expiry(leaseExpiry(leaseLifetimeMs));
+    this.leases = new Expiry(leaseExpiry);
     this.logins = new Expiry(loginExpiry(deriveLoginTimes(config).lifetimeMs));
     this.#snapshots = new SnapshotSchedule(config.snapshot, now);
     this.#nextCheckAt = now + CHECK_EVERY_MS;
@@ -109,13 +102,14 @@ export class LeaderDuties {
   /**
    * Lets the queries about leases read and renew the deadlines, so that keep-alives and TimeToLive need no log entry.
    * Use the result only if a majority has confirmed this leader since the request arrived. Otherwise another leader
-   * might end a lease that was kept alive here. `mayRenew` is the rule `NodeRules.mayRenewLease`.
+   * might end a lease that was kept alive here.
    */
-  leaseDeadlines(mayRenew: (isEnding: boolean) => boolean, now: number): LeaseDeadlines {
+  leaseDeadlines(now: number): LeaseDeadlines {
     const { leases } = this;
     return {
       renew({ lease, ttl }) {
-        if (!mayRenew(leases.isEnding(lease))) return false;
+        // A lease can't be kept alive any more once its expiry has been proposed.
+        if (leases.isEnding(lease)) return false;
         leases.renew(lease, ttl * 1_000, now);
         return true;
       },

@@ -11,7 +11,7 @@ const COUNT = 2 ** 15 + 1;
 function measureBytesPerKey(writesOf: (key: string, number: number) => WriteOperation[]): number {
   const before = liveHeapBytes();
   const store = new Store();
-  const timers = new Expiry(leaseExpiry((ttlMs) => ttlMs));
+  const timers = new Expiry(leaseExpiry);
   for (let number = 0; number < COUNT; number++) {
     for (const operation of writesOf(`session/${(number * 7_919) % COUNT}`, number))
       store.apply(store.appliedIndex + 1, '', {

@@ -121,7 +121,7 @@ describe('leases', () => {
 
   test('a lease expires one TTL after its grant or its last renewal', () => {
     const table = leasesOf({ lease: 7, ttl: 10, granted: 3 }, { lease: 5, ttl: 20, granted: 4 });
-    const leases = new Expiry(leaseExpiry((ttlMs) => ttlMs));
+    const leases = new Expiry(leaseExpiry);
     expect(leases.leftMs(7, 0)).toBeNull();
     expect(leases.poll(table, 0)).toEqual([]);
     expect([leases.leftMs(7, 4_000), leases.leftMs(5, 4_000)]).toEqual([6_000, 16_000]);
@@ -133,7 +133,7 @@ describe('leases', () => {
 
   test('if Raft refuses an expiry, the lease stays, and the expiry is proposed again', () => {
     const table = leasesOf({ lease: 7, ttl: 10, granted: 3 });
-    const leases = new Expiry(leaseExpiry((ttlMs) => ttlMs));
+    const leases = new Expiry(leaseExpiry);
     leases.poll(table, 0);
     expect(leases.poll(table, 10_000)).toHaveLength(1);
     leases.onProposalsRefused();
@@ -144,7 +144,7 @@ describe('leases', () => {
 
   test('a lease that reuses an id gets its full TTL', () => {
     const table = leasesOf({ lease: 7, ttl: 10, granted: 3 });
-    const leases = new Expiry(leaseExpiry((ttlMs) => ttlMs));
+    const leases = new Expiry(leaseExpiry);
     leases.poll(table, 0);
     table.current = [{ lease: 7, ttl: 10, granted: 9 }];
     expect(leases.poll(table, 10_000)).toEqual([]);

@@ -54,17 +54,16 @@ export interface LeaseTable {
 }
 
 /** A lease id can be reused, so `granted`, the log index of the grant, identifies the lease. `ttl` is in seconds. */
-export const leaseExpiry = (
-  lifetimeMs: (ttlMs: number, granted: number) => number,
-): ExpiryKind<LeaseTable, LeaseView> => ({
+export const leaseExpiry: ExpiryKind<LeaseTable, LeaseView> = {
   idOf: ({ lease }) => lease,
-  lifetimeMs: ({ ttl, granted }) => lifetimeMs(ttl * 1_000, granted),
+  // A new leader does not know when a lease was last kept alive, so the lifetime is always the full TTL.
+  lifetimeMs: ({ ttl }) => ttl * 1_000,
   listAfter: (table, last, max) => table.leases(last ?? undefined, max),
   endCommand: (table, { lease, granted }) => {
     const isSameGrant = table.leaseOf(lease)?.granted === granted;
     return isSameGrant ? { kind: 'expire-lease', lease, granted } : null;
   },
-});
+};
 
 export interface Logins {
   readonly auth: { readonly logins: Pick<LoginTable, 'listAfter' | 'findByIndex'> };

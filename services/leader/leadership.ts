@@ -17,7 +17,6 @@ import type { Raft, NodeId, EffectOf } from '#core/raft/index.js';
 import type { Ports } from '#services/node/ports.js';
 import type { ReplicaConfig } from '#services/node/replica-config.js';
 import type { ReplicaCounters } from '#services/node/replica-counters.js';
-import { NODE_RULES } from '#services/node/rules.js';
 import { check, checkEqual } from '#core/invariants/checks.js';
 import type { CatchUp } from './catch-up.js';
 import { LeaderDuties, type LeaderView } from './duties.js';
@@ -71,14 +70,9 @@ export class Leadership {
   /** Call it when this node has won an election. */
   begin(now: number): void {
     const { config, raft, records, applier, ports } = this.#dependencies;
-    const { lastIndex } = raft;
-    const { leaseTermMs: leaseLifetimeMs } = config.rules?.node ?? NODE_RULES;
-    // A lease with `grantIndex <= lastIndex` was granted by an earlier leader.
-    this.#duties = new LeaderDuties(config.leader, now, (ttlMs, grantIndex) =>
-      leaseLifetimeMs(ttlMs, grantIndex <= lastIndex),
-    );
+    this.#duties = new LeaderDuties(config.leader, now);
     // No keep-alive succeeds until the entries of earlier leaders are applied.
-    this.#duties.holdExpiries(lastIndex);
+    this.#duties.holdExpiries(raft.lastIndex);
     records.proposeAgain();
     // A simulated node may have no random generator (`secret`). Such a node then needs an epoch only if its data was
     // restored or imported, in which case `source` is set.

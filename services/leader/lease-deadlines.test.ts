@@ -34,7 +34,7 @@ function leaderWithLease() {
     const method = METHODS[name];
     const query = parseRequest(method, encode(method.request as MessageType, request), LIMITS);
     if (query.kind === 'refused' || !isQuery(query)) throw new Error('it is no query');
-    const deadlines = duties.leaseDeadlines((isEnding) => !isEnding, now);
+    const deadlines = duties.leaseDeadlines(now);
     const answer = store.answer(query, {
       user: undefined,
       deadlines,

@@ -43,7 +43,6 @@ import { detachRequest } from '#services/node/requests/open-requests.js';
 import { validateRequest, wrongKindRefusal } from '#services/node/requests/validation.js';
 import type { Origin, Replies } from '#services/node/requests/replies.js';
 import type { RequestContext } from '#services/node/requests/request-context.js';
-import { NODE_RULES } from '#services/node/rules.js';
 import { check, checkEqual } from '#core/invariants/checks.js';
 import type { LeaderDuties } from './duties.js';
 import type { WaitingChange } from './member-changes.js';
@@ -221,9 +220,8 @@ export class Writes {
     for (const origin of this.#takeUnproposed())
       this.#replies.notDone(origin, 'not-leader', message);
 
-    if ((this.#config.rules?.node ?? NODE_RULES).forgetsProposals()) {
-      this.proposals.abandonInLog('this node lost the leadership meanwhile.');
-    }
+    // The outcome of the proposed writes is unknown, because other entries may take their indexes.
+    this.proposals.abandonInLog('this node lost the leadership meanwhile.');
   }
 
   /** Drops the waiting requests of a closed connection. Its proposals and running password jobs continue. */

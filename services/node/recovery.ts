@@ -3,7 +3,7 @@
  * constructor of `Replica` calls these functions at each start. `core/storage/recovery/` has read and verified the
  * files before.
  */
-import { productionRules, Store, SnapshotRestorer } from '#core/kv/index.js';
+import { Store, SnapshotRestorer } from '#core/kv/index.js';
 import { Raft, type Membership } from '#core/raft/index.js';
 import { Storage, type Recovered } from '#core/storage/index.js';
 import { foundsAlone } from './founding.js';
@@ -43,11 +43,8 @@ export function restoreStorage(
   recovered: RecoveredReplica,
   disk: Ports['disk'],
 ): { storage: Storage; incoming: SnapshotRestorer } {
-  const { state = productionRules, storage: rules } = config.rules ?? {};
-  const reader = new SnapshotRestorer(
-    recovered.state.counter,
-    state.sliceOf(unitsPerSlice(config)),
-  );
+  const rules = config.rules?.storage;
+  const reader = new SnapshotRestorer(recovered.state.counter, unitsPerSlice(config));
   const { chunkBytes, segmentBytes } = config;
   const options = { reader, readBytes: chunkBytes, segmentBytes, ...(rules && { rules }) };
   return { storage: new Storage(disk, recovered, options), incoming: reader };

@@ -45,23 +45,7 @@ test('a linearizable read asks the leader, a stale one does not, and a seen revi
   expect(NODE_RULES.hasRevision(5, 5)).toBe(true);
 });
 
-test('whoever comes with another directory is a stranger; a lost leadership forgets its callers', () => {
+test('whoever comes with another directory is a stranger', () => {
   expect(NODE_RULES.isOtherDirectory('one', 'other')).toBe(true);
   expect(NODE_RULES.isOtherDirectory('one', 'one')).toBe(false);
-  expect(NODE_RULES.forgetsProposals()).toBe(true);
-});
-
-test('a watch asks the leader first, and goes on where it was left', () => {
-  const [left, later] = [
-    { revision: 4, sub: 0, key: 'b' },
-    { revision: 6, sub: 0, key: '' },
-  ];
-  expect(NODE_RULES.watchAsksLeader()).toBe(true);
-  expect(NODE_RULES.endsPartialRevision()).toBe(true);
-  expect(NODE_RULES.resumesWatchAt(left)).toBe(left);
-  expect(NODE_RULES.servesSlowWatchFrom(left, later)).toBe(left);
-});
-
-test('what clients make a node hold comes to its limit, and no further', () => {
-  expect([true, false].map(NODE_RULES.admits)).toEqual([true, false]);
 });

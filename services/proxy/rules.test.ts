@@ -79,15 +79,6 @@ const leaderOutOfReach: Scenario = (bench) => {
   return bench.takeSent(2).length;
 };
 
-/** The session had expired by the time of the second sending. */
-const expiry: Scenario = (bench) => {
-  bench.request(CLIENT, write(1));
-  bench.takeSent(1);
-  failOver(bench);
-  answer(bench, 2, { outcome: Outcome.refused, code: 'session-expired' });
-  return outcomes(bench);
-};
-
 /** The second leader has no room for what the first may have carried out. */
 const notDone: Scenario = (bench) => {
   bench.request(CLIENT, write(1));
@@ -95,14 +86,6 @@ const notDone: Scenario = (bench) => {
   failOver(bench);
   answer(bench, 2, { outcome: Outcome.notDone, code: 'overloaded' });
   return outcomes(bench);
-};
-
-/** The client grants credit while the node has not begun the watch. */
-const earlyCredit: Scenario = (bench) => {
-  bench.request(CLIENT, read(1, { kind: RequestKind.watch, credit: 1 }));
-  bench.takeSent(2);
-  bench.request(CLIENT, read(1, { kind: RequestKind.grant, credit: 4 }));
-  return bench.takeSent(2).length;
 };
 
 const CASES: readonly {
@@ -153,13 +136,6 @@ const CASES: readonly {
     kept: 1,
     mutant: { writesThroughFollower: () => false },
     broken: 0,
-  },
-  {
-    rule: 'isUnknownAfterExpiry',
-    scenario: expiry,
-    kept: [{ id: 1, outcome: Outcome.unknown, code: 'session-expired' }],
-    mutant: { isUnknownAfterExpiry: () => false },
-    broken: [{ id: 1, outcome: Outcome.refused, code: 'session-expired' }],
   },
   {
     rule: 'isUnknownAfterNotDone',
@@ -234,13 +210,6 @@ const CASES: readonly {
     mutant: { mayQueue: () => false },
     broken: [{ id: 1, outcome: Outcome.notDone, code: 'no-leader' }],
   },
-  {
-    rule: 'mayGrantCredit',
-    scenario: earlyCredit,
-    kept: 0,
-    mutant: { mayGrantCredit: () => true },
-    broken: 1,
-  },
 ];
 
 describe.each(CASES)('R50 the rule $rule', ({ rule, scenario, kept, mutant, broken }) => {
@@ -256,6 +225,23 @@ describe.each(CASES)('R50 the rule $rule', ({ rule, scenario, kept, mutant, brok
 
 test('every rule has a scenario here', () => {
   expect(CASES.map(({ rule }) => rule).sort()).toEqual(Object.keys(ROUTER_RULES).sort());
+});
+
+test('R50 "session expired" becomes "unknown" if an earlier attempt may have been applied', () => {
+  const bench = threeNodesWithRules({});
+  bench.request(CLIENT, write(1));
+  bench.takeSent(1);
+  failOver(bench);
+  answer(bench, 2, { outcome: Outcome.refused, code: 'session-expired' });
+  expect(outcomes(bench)).toEqual([{ id: 1, outcome: Outcome.unknown, code: 'session-expired' }]);
+});
+
+test('R50 a node gets no credit for a watch that it has not begun', () => {
+  const bench = threeNodesWithRules({});
+  bench.request(CLIENT, read(1, { kind: RequestKind.watch, credit: 1 }));
+  expect(bench.takeSent(2)).toHaveLength(1);
+  bench.request(CLIENT, read(1, { kind: RequestKind.grant, credit: 4 }));
+  expect(bench.takeSent(2)).toEqual([]);
 });
 
 describe('cases that the rules must not restrict', () => {

@@ -50,18 +50,9 @@ export const ROUTER_RULES = Object.freeze({
   /** The answer to a stale read is too old if the proxy knew a newer revision when the read arrived. */
   isTooOld: (revision: number, knownRevision: number): boolean => revision < knownRevision,
 
-  /** "Session expired" becomes "unknown" if an earlier attempt may have been applied before the expiry. */
-  isUnknownAfterExpiry: (mayHaveHappened: boolean): boolean => mayHaveHappened,
-
-  /** "Not done" becomes "unknown" in the same way, because it describes only the last attempt of a write. */
+  /** "Not done" describes only the last attempt. It becomes "unknown" if an earlier one may have applied a write. */
   isUnknownAfterNotDone: (kind: number, mayHaveHappened: boolean): boolean =>
     mayHaveHappened && kind === RequestKind.write,
-
-  /**
-   * A node gets credit (permission to send more of a stream) only after the stream has begun.
-   * A node ignores earlier credit.
-   */
-  mayGrantCredit: (hasBegun: boolean): boolean => hasBegun,
 });
 
 export type RouterRules = typeof ROUTER_RULES;

@@ -33,8 +33,6 @@ export interface WorldRules extends ReplicaRules {
     capacity: number,
     clock: WallClock,
   ) => Partial<NonNullable<ReplicaRules['state']>>;
-  /** Rules that depend on the clock of the node, instead of `node`. */
-  readonly nodeOf?: (clock: WallClock) => NonNullable<ReplicaRules['node']>;
   readonly router?: ConstructorParameters<typeof Router>[2];
   readonly identity?: IdentityRules;
   readonly session?: ConstructorParameters<typeof ClientSession>[2];

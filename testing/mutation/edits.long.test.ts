@@ -7,6 +7,10 @@ import { DECISION_EDITS } from './edits/decisions.js';
 import { RARE_PATH_EDITS } from './edits/rare-paths.js';
 import { REST_EDITS } from './edits/rest.js';
 import { LIBRARY_EDITS } from './edits/library.js';
+import { STATE_EDITS } from './edits/state.js';
+import { LEASE_EDITS } from './edits/leases.js';
+import { WATCH_EDITS } from './edits/watches.js';
+import { REQUEST_EDITS } from './edits/requests.js';
 import { buildMutant, type Edit } from './edits/edit.js';
 import { violationOf } from './edits/worlds.js';
 
@@ -19,12 +23,16 @@ const EDITS = [
   DECISION_EDITS,
   RARE_PATH_EDITS,
   LIBRARY_EDITS,
+  STATE_EDITS,
+  LEASE_EDITS,
+  WATCH_EDITS,
+  REQUEST_EDITS,
 ];
 
 /**
- * Each mutant shows in one of five seeds or more. So a change that gives the seeds other runs stays below this limit.
+ * Each mutant shows in one of ten seeds or more. So a change that gives the seeds other runs stays below this limit.
  */
-const SEEDS_MAX = 60;
+const SEEDS_MAX = 150;
 
 /** Returns the first seed that shows the symptom. */
 async function find(edit: Edit): Promise<number> {

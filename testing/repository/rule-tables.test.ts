@@ -11,7 +11,7 @@ import { ROUTER_RULES } from '#services/proxy/router.js';
 test('the tables that production uses are frozen', () => {
   const tables = [RULES, STORAGE_RULES, productionRules, NODE_RULES, ROUTER_RULES, SESSION_RULES];
   for (const table of tables) {
-    expect(Object.keys(table).length).toBeGreaterThan(3);
+    expect(Object.keys(table).length).toBeGreaterThan(0);
     expect(Object.isFrozen(table)).toBe(true);
   }
 });

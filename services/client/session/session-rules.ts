@@ -6,15 +6,6 @@
 export interface SessionRules {
   /** A write keeps its sequence number in each retry, because the state machine deduplicates by this number. */
   readonly keepsNumberWhenResent: () => boolean;
-  /** The server may forget the answers below the returned number. The client has all answers below `lowestAwaited`. */
-  readonly confirms: (lowestAwaited: number, sequence: number) => number;
-  /**
-   * If an expired session refused a write, the write may move to a new session only if all attempts were answered. An
-   * attempt without an answer may have been carried out before the session expired.
-   */
-  readonly movesOnlyIfNeverDone: (mayBeApplied: boolean) => boolean;
-  /** If one attempt to write got no answer, the outcome stays unknown, even if the next attempt was "not done". */
-  readonly staysUnknownOnceSent: (mayBeApplied: boolean) => boolean;
   /**
    * Whether the session can still be used, `silentMs` after it was last known to be alive. Otherwise the session may
    * have expired. A write that is sent in an expired session, and loses its connection, would have an unknown outcome.
@@ -24,9 +15,6 @@ export interface SessionRules {
 
 export const SESSION_RULES: SessionRules = Object.freeze({
   keepsNumberWhenResent: () => true,
-  confirms: (lowestAwaited: number) => lowestAwaited,
-  movesOnlyIfNeverDone: (mayBeApplied: boolean) => !mayBeApplied,
-  staysUnknownOnceSent: (mayBeApplied: boolean) => mayBeApplied,
   // Keep-alives are sent after a third of the timeout. The last third is left for the write to arrive.
   outlivesSilence: (silentMs: number, timeoutMs: number) => 3 * silentMs < 2 * timeoutMs,
 });

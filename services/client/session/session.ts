@@ -501,7 +501,8 @@ export class ClientSession {
     const isAmbiguous = call.mayBeApplied && hidesEarlierAttempt(call, reply);
     if (reply.outcome === Outcome.refused) return isAmbiguous ? 'unknown' : 'refused';
     if (reply.outcome === Outcome.unknown) return 'unknown';
-    return this.#rules.staysUnknownOnceSent(call.mayBeApplied) ? 'unknown' : 'not-done';
+    // If an earlier attempt got no answer, the outcome stays unknown, even if this attempt was "not done".
+    return call.mayBeApplied ? 'unknown' : 'not-done';
   }
 
   /** Retries the call after a backoff, at another peer if that may help. */
@@ -536,10 +537,12 @@ export class ClientSession {
     this.#disconnect(NO_ANSWER, now);
   }
 
-  /** Moves a write from an expired session to a new one, but only if no attempt can have been applied. */
+  /**
+   * Moves a write from an expired session to a new one, but only if all attempts were answered. An attempt without an
+   * answer may have been applied before the session expired.
+   */
   #onSessionExpired(call: PendingCall, reply: Reply): void {
-    const wasNeverApplied = this.#rules.movesOnlyIfNeverDone(call.mayBeApplied);
-    if (reply.outcome === Outcome.refused && wasNeverApplied) this.#queue.renumber(call);
+    if (reply.outcome === Outcome.refused && !call.mayBeApplied) this.#queue.renumber(call);
     else this.#failWithReply(call, 'unknown', reply);
   }
 

@@ -145,12 +145,11 @@ export class WriteSession {
 
   /**
    * The lower end of the window to send with a write; 0 for a read. A write of another session brings its own value.
+   * The client has all answers below this number, so the server may forget them.
    */
   lowestAwaited(call: PendingCall): number {
     if (!call.isWrite) return 0;
-    const lowest = call.session === this.id ? this.#lowestAwaited : call.lowestAwaited;
-    // In production this returns `lowest`. Only tests replace the rule.
-    return this.#rules.confirms(lowest, call.sequence);
+    return call.session === this.id ? this.#lowestAwaited : call.lowestAwaited;
   }
 
   /** Frees the number of a write that was answered or never sent. A success also proves that the session was alive. */

@@ -93,7 +93,7 @@ export class ReadHandler {
 
     const bufferUsage = (connection: ConnectionId): number =>
       unread(connection) / replies.unreadBytesMax;
-    this.watches = new Watches(bufferUsage, rules, config.watchUnits, config.heldMs);
+    this.watches = new Watches(bufferUsage, config.watchUnits, config.heldMs);
   }
 
   /** The number of reads that wait or are being sent, without the open watches. */
@@ -239,9 +239,7 @@ export class ReadHandler {
     watch: Watch,
     now: number,
   ): void {
-    const read = this.#createRead(connection, request, watch, now);
-    if (this.#rules.watchAsksLeader()) this.#pending.collect(read);
-    else this.#awaitRevision(read);
+    this.#pending.collect(this.#createRead(connection, request, watch, now));
   }
 
   /**
@@ -450,7 +448,7 @@ export class ReadHandler {
     }
 
     const user = store.auth.enabled ? findUser(read.caller, store.auth, this.#ports) : undefined;
-    const deadlines = duties?.leaseDeadlines(this.#rules.mayRenewLease, now) ?? null;
+    const deadlines = duties?.leaseDeadlines(now) ?? null;
     const wallClockMs = this.#ports.wallClockMs?.();
     const audit = (): void => this.#audit(read, null, store);
 

@@ -22,7 +22,6 @@ import {
   type WatchResult,
 } from '#core/kv/index.js';
 import type { WaitingRead } from '../reads/pending-reads.js';
-import type { NodeRules } from '#services/node/rules.js';
 import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 
 export interface WatchRead extends WaitingRead {
@@ -105,7 +104,6 @@ export class WatchFeed {
   #position: HistoryPosition;
   /** The start position of the changes that are being sent. */
   #sendingFrom: HistoryPosition;
-  readonly #rules: NodeRules;
   readonly #topicsByKeyRange = new RangeMap<Topic>();
   /** The topics whose `from` the feed has reached, by name. The others are in `#futureTopics`. */
   readonly #activeTopics = new Map<string, Topic>();
@@ -130,9 +128,8 @@ export class WatchFeed {
   /** The compacted revision, for the watches that end. */
   #compactedRevision = 0;
 
-  constructor(at: HistoryPosition, rules: NodeRules) {
+  constructor(at: HistoryPosition) {
     this.#position = at;
-    this.#rules = rules;
     this.#sendingFrom = at;
   }
 
@@ -269,8 +266,9 @@ export class WatchFeed {
       }
     }
 
+    // A topic that got a part of a revision gets a message at the end of that revision, even without further changes.
     for (const [topic, revision] of this.#partialRevisions) {
-      const isComplete = revision < this.#position.revision && this.#rules.endsPartialRevision();
+      const isComplete = revision < this.#position.revision;
       if (isComplete && topic.changes.length === 0) topicsToNotify.push(topic);
     }
 
@@ -325,8 +323,8 @@ export class WatchFeed {
     trySend: TrySend,
     recipients: WaitingRead[],
   ): number {
+    // A watch whose client is slow continues with the first unsent change, and not after all changes that were read.
     const firstUnsent = laterOf(this.#sendingFrom, topic.from);
-    const next = this.#rules.servesSlowWatchFrom(firstUnsent, this.#position);
     // The position in each message may have a long key too.
     const weight = Math.max(weightOf(topic.changes), this.#position.key.length / MESSAGE_BYTES);
 
@@ -335,7 +333,7 @@ export class WatchFeed {
       const watch = nextRecipient(topic);
       if (watch === null) break;
       // Flow control does not hold back the message that ends a watch.
-      if (topic.isCompacted || trySend(watch, next)) recipients.push(watch.read);
+      if (topic.isCompacted || trySend(watch, firstUnsent)) recipients.push(watch.read);
       remaining -= weight;
     }
     return remaining;

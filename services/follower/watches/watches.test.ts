@@ -2,7 +2,6 @@ import fc from 'fast-check';
 import { inRange } from '#core/kv/data/key-range.js';
 import type { Change, HistoryPosition, Store, Watch } from '#core/kv/index.js';
 import { Driver, put, remove, txn } from '#core/kv/testing/driver.js';
-import { NODE_RULES } from '#services/node/rules.js';
 import type { WatchMessage, WatchRead } from './watch-feed.js';
 import { PROGRESS_EVERY_MS, Watches } from './watches.js';
 import { sized } from '#testing/jest/size.js';
@@ -122,7 +121,7 @@ test('each watch gets each change once and in order, over slow clients, full con
       const driver = new Driver();
       const { store } = driver;
       let unread = 0;
-      let watches = new Watches(() => unread, NODE_RULES, SMALL_READ_UNITS);
+      let watches = new Watches(() => unread, SMALL_READ_UNITS);
       const clients: Client[] = [];
       const first: HistoryPosition[] = [];
       let now = 0;
@@ -172,7 +171,7 @@ test('each watch gets each change once and in order, over slow clients, full con
             unread = each.bytes * 1.25;
             break;
           case 'fail-over':
-            watches = new Watches(() => unread, NODE_RULES, SMALL_READ_UNITS);
+            watches = new Watches(() => unread, SMALL_READ_UNITS);
             clients.forEach(({ position }, id) => {
               deliver([watches.add(read(id, position, CREDIT), store, now)]);
               resumed += 1;
@@ -341,7 +340,7 @@ describe('after a compaction at the newest revision, a node that had no watches'
   function resultsAt(now: number, wants: Partial<Watch>): WatchMessage['result'][] {
     const driver = new Driver();
     const { store } = driver;
-    const watches = new Watches(() => 0, NODE_RULES, undefined, HELD_MS);
+    const watches = new Watches(() => 0, undefined, HELD_MS);
     driver.do(put('a', '1'));
     removeCompacted(watches, store, 0);
     driver.do(put('a', '2'));
@@ -474,7 +473,7 @@ describe('a revision that is read in parts', () => {
       );
       driver.do(remove('a', 'z'));
       for (let moves = 0; moves < 3; moves++) {
-        const watches = new Watches(() => 0, NODE_RULES, 1);
+        const watches = new Watches(() => 0, 1);
         // The credit allows one message after the first.
         watches.add(read(1, client.position, 2), driver.store, 0);
         for (let now = 0; now < 10; now++)
@@ -525,7 +524,7 @@ describe('a request for progress is answered later', () => {
 
 test('a long key in the position counts for the size of the messages of one event', () => {
   const driver = new Driver();
-  const watches = new Watches(() => 0, NODE_RULES, 1);
+  const watches = new Watches(() => 0, 1);
   for (let id = 0; id < 200; id++) watches.add(read(id, wanting()), driver.store, 0);
   driver.do(txn([], [put('a', '1'), put('b'.repeat(2 ** 20), '2')]));
   let sent = 0;

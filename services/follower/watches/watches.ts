@@ -11,7 +11,6 @@
 import { isBefore, startOf, type HistoryPosition, type Store } from '#core/kv/index.js';
 import { RecentRevisions } from '#services/node/recent-revisions.js';
 import type { ConnectionId } from '#services/node/ports.js';
-import { NODE_RULES, type NodeRules } from '#services/node/rules.js';
 import { check, checkEqual, sumOf } from '#core/invariants/checks.js';
 import {
   MESSAGE_BYTES,
@@ -49,7 +48,6 @@ type Work = 'due' | 'gathering' | 'none';
 
 export class Watches {
   readonly #bufferUsage: (connection: ConnectionId) => number;
-  readonly #rules: NodeRules;
   readonly #readUnits: number;
   readonly #open = new Map<ConnectionId, Map<number, OpenWatch>>();
   #size = 0;
@@ -76,15 +74,13 @@ export class Watches {
   /** `bufferUsage` returns how full the send buffer of a connection is, where 1 is full. `hold` explains `heldMs`. */
   constructor(
     bufferUsage: (connection: ConnectionId) => number,
-    rules: NodeRules = NODE_RULES,
     readUnits = READ_UNITS,
     heldMs = 0,
   ) {
     this.#recent = new RecentRevisions(heldMs);
     this.#readUnits = readUnits;
     this.#bufferUsage = bufferUsage;
-    this.#rules = rules;
-    this.#liveFeed = new WatchFeed(startOf(0), rules);
+    this.#liveFeed = new WatchFeed(startOf(0));
   }
 
   get size(): number {
@@ -119,12 +115,12 @@ export class Watches {
   add(read: WatchRead, store: Store, now: number): WatchMessage {
     const { revision, compactedRevision } = store;
     const { from, isResumed } = read.operation;
-    const start = from ?? startOf(revision + 1);
-    const next = isResumed ? this.#rules.resumesWatchAt(start) : start;
+    // A watch that another node has begun resumes exactly where it was interrupted.
+    const next = from ?? startOf(revision + 1);
 
     // The live feed stands still while there are no watches, so the first watch needs a new one.
     if (this.#size === 0) {
-      this.#liveFeed = new WatchFeed(startOf(revision + 1), this.#rules);
+      this.#liveFeed = new WatchFeed(startOf(revision + 1));
       this.#progressAt = now + PROGRESS_EVERY_MS;
     }
 
@@ -289,7 +285,7 @@ export class Watches {
     const { behind } = this.#waiting;
     if (this.#catchUpFeed === null && behind.size > 0) {
       const earliest = [...behind.values()].reduce((a, b) => (isBefore(b, a) ? b : a));
-      this.#catchUpFeed = new WatchFeed(earliest, this.#rules);
+      this.#catchUpFeed = new WatchFeed(earliest);
       for (const [watch, next] of behind) this.#serve(watch, this.#catchUpFeed, next);
     }
     const catchUpFeed = this.#catchUpFeed;

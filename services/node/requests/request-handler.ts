@@ -19,7 +19,6 @@ import { check, checkEqual } from '#core/invariants/checks.js';
 import type { Requester } from './open-requests.js';
 import { type ReplicaConfig, CLIENT_BOUNDS } from '../replica-config.js';
 import type { ReplicaCounters } from '../replica-counters.js';
-import { NODE_RULES, type NodeRules } from '../rules.js';
 import type { Sender } from './backlog.js';
 import { type Origin, Replies } from './replies.js';
 import type { RequestContext } from './request-context.js';
@@ -34,7 +33,6 @@ export class RequestHandler {
   readonly forwarding: Forwarding;
   readonly logins: LoginUses;
   readonly #sessionLimit: SessionLimit;
-  readonly #rules: NodeRules;
   readonly #name: string;
   readonly #ports: Ports;
   readonly #counters: ReplicaCounters;
@@ -47,7 +45,6 @@ export class RequestHandler {
     counters: ReplicaCounters,
     describeMembers?: ClusterContext['describe'],
   ) {
-    this.#rules = config.rules?.node ?? NODE_RULES;
     this.#name = config.name;
     this.#ports = ports;
     this.#counters = counters;
@@ -100,8 +97,9 @@ export class RequestHandler {
       // Only the message of a peer can repeat an id. The admission refuses that for clients.
       if (open.has(connection, id)) continue;
 
+      // A request is rejected if its caller has no room for it in the memory pool for clients.
       const hasMemory = open.add(connection, request);
-      if (!this.#rules.admits(hasMemory)) this.replies.overloaded({ connection, id });
+      if (!hasMemory) this.replies.overloaded({ connection, id });
       else if (kind === RequestKind.ping) this.handle(connection, request, context, now);
       else admitted.push(request);
     }

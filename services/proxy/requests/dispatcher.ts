@@ -323,7 +323,7 @@ export class Dispatcher {
     // The node was waiting for the client, so its timeout starts only now.
     if (pending.credit <= 0 && !pending.isWatch) pending.waitingSince = now;
     pending.credit = Math.min(CREDIT_MAX, pending.credit + credit);
-    pending.node?.calls.grant(pending.id, credit, this.#rules.mayGrantCredit);
+    pending.node?.calls.grant(pending.id, credit);
   }
 
   #cancel(client: ClientLink, requestId: number, now: number): void {
@@ -459,8 +459,9 @@ export class Dispatcher {
       return this.#rules.isUnknownAfterNotDone(request.kind, mayHaveHappened);
     }
     if (hidesEarlierAttempt(request, reply)) return mayHaveHappened;
+    // An earlier attempt may have been applied before the session expired.
     const expired = reply.code === 'session-expired' && reply.outcome === Outcome.refused;
-    return expired && this.#rules.isUnknownAfterExpiry(mayHaveHappened);
+    return expired && mayHaveHappened;
   }
 
   /** Fails the requests that were never sent, because the proxy stops or refuses. Returns true if more may be left. */

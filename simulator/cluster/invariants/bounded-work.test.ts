@@ -1,6 +1,5 @@
 /** Sets limits for one event that are too high. The simulator must find that, and name the kind of work. */
 import { SHARE_BYTES } from '#core/admission/fair-queue.js';
-import { productionRules } from '#core/kv/index.js';
 import { run, type PlanOverrides } from '../index.js';
 import { Replica } from '../state-machines.js';
 import { checkRouting } from './bounded-routing.js';
@@ -43,16 +42,6 @@ test('a node whose slices are too large is found', () => {
   expect(failureWith(() => ({ sliceUnits: 100_000 }))).toMatch(
     /bounded work: \w+ did \d+ units of work in one event to .*, the most is \d+/,
   );
-});
-
-test('a node that restores a received snapshot in one event is found', () => {
-  const failure = failureWith(({ rules }) => {
-    let asked = 0;
-    // The first slice size that a replica asks for is the one for received snapshots.
-    const sliceOf = (units: number): number => (asked++ === 0 ? Infinity : units);
-    return { rules: { ...rules, state: { ...productionRules, sliceOf } } };
-  });
-  expect(failure).toContain('to put a received state together');
 });
 
 test('a proxy that sends too much of its queue is found', () => {

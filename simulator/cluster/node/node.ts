@@ -381,12 +381,11 @@ export class SimulatedNode extends Process implements PeersOwner {
     this.identity = recovered.identity;
     for (const remark of recovered.remarks) this.say(`recovery: ${remark}`);
     const { plan } = this.world;
-    const { raftOf, stateOf, nodeOf, ...others } = this.world.rules;
+    const { raftOf, stateOf, ...others } = this.world.rules;
     const own = stateOf?.(capacityOf(plan, this.id), this.wallClock);
     const rules = {
       ...others,
       ...(raftOf && { raft: raftOf(this.id) }),
-      ...(nodeOf && { node: nodeOf(this.wallClock) }),
       ...(own && { state: { ...productionRules, ...others.state, ...own } }),
     };
     const seed = this.random.bits();

@@ -1,7 +1,7 @@
 /** Mutants of the proxy and the client: repeated requests, and the matching of answers. */
 import { hasLeader } from '#core/identity/seen-clusters.js';
 import type { Mutant } from '../mutant.js';
-import { courseOf, LATE_ANSWERS, RESENT, SENT_AND_GIVEN_UP } from './courses.js';
+import { LATE_ANSWERS, RESENT } from './courses.js';
 import { worldRules } from './mutation.js';
 
 function lowestFree(isFree: (id: number) => boolean): number {
@@ -12,19 +12,6 @@ function lowestFree(isFree: (id: number) => boolean): number {
 
 export const EDGE_BUGS: readonly Mutant[] = [
   {
-    name: 'everybody-let-in',
-    what: 'A node accepts every request of its clients, until its memory is full.',
-    rule: 'node admits',
-    source: 'CWE-770, allocation of resources without limits or throttling',
-    symptom: 'bounded load',
-    hunt: {
-      by: 'simulator',
-      rules: worldRules({ node: { admits: () => true } }),
-      // A smaller flood seldom exceeds the limit on reads.
-      course: courseOf(['flood'], { faultsMs: 1_500, floodScale: 1 }),
-    },
-  },
-  {
     name: 'resent-under-a-new-number',
     what: 'A client that lost its connection sends its writes again under new numbers.',
     rule: 'client keepsNumberWhenResent',
@@ -33,18 +20,6 @@ export const EDGE_BUGS: readonly Mutant[] = [
     hunt: {
       by: 'simulator',
       rules: worldRules({ session: { keepsNumberWhenResent: () => false } }),
-      course: RESENT,
-    },
-  },
-  {
-    name: 'everything-confirmed',
-    what: 'A client confirms the answers to all its earlier writes, even those that it still awaits.',
-    rule: 'client confirms',
-    source: 'dissertation, 6.3 (the lowest sequence number awaited)',
-    symptom: 'exactly once',
-    hunt: {
-      by: 'simulator',
-      rules: worldRules({ session: { confirms: (_, own) => own } }),
       course: RESENT,
     },
   },
@@ -60,36 +35,6 @@ export const EDGE_BUGS: readonly Mutant[] = [
         router: { nextAttemptId: (_, isFree) => lowestFree(isFree) },
       }),
       course: LATE_ANSWERS,
-    },
-  },
-  {
-    name: 'done-and-told-undone',
-    what: 'A client calls a write "not done" because its last attempt failed, although an earlier one may have succeeded.',
-    rule: 'client staysUnknownOnceSent',
-    source: 'Jepsen, "indeterminate operations"; design, "Errors tell three things apart"',
-    symptom: 'history',
-    hunt: {
-      by: 'simulator',
-      rules: worldRules({ session: { staysUnknownOnceSent: () => false } }),
-      course: SENT_AND_GIVEN_UP,
-    },
-  },
-  {
-    name: 'moved-after-expiry',
-    what: 'A write that an expired session refused is sent in a new session, although the old one may have applied it.',
-    rule: 'client movesOnlyIfNeverDone',
-    source: 'reliability, faults ("expired session: error, never re-apply"); dissertation, 6.3',
-    symptom: 'history',
-    hunt: {
-      by: 'simulator',
-      rules: worldRules({ session: { movesOnlyIfNeverDone: () => true } }),
-      course: courseOf(['partition', 'crash-proxy', 'break-streams'], {
-        sessionTimeoutMs: 500,
-        callTimeoutMs: 10_000,
-        diskMsMean: 20,
-        callersPerClient: 4,
-        thinkMs: 30,
-      }),
     },
   },
   {

@@ -7,16 +7,14 @@ import { ELECTION_BUGS } from './elections.js';
 import { LOG_BUGS } from './log.js';
 import { MEMBERSHIP_BUGS } from './membership.js';
 import { READ_BUGS } from './reads.js';
-import { LEASE_BUGS, STATE_BUGS } from './state.js';
-import { WATCH_BUGS } from './watches.js';
+import { DEADLINE_BUGS, STATE_BUGS } from './state.js';
 
 export const MUTANTS: readonly Mutant[] = [
   ...ELECTION_BUGS,
   ...LOG_BUGS,
   ...READ_BUGS,
   ...STATE_BUGS,
-  ...LEASE_BUGS,
-  ...WATCH_BUGS,
+  ...DEADLINE_BUGS,
   ...MEMBERSHIP_BUGS,
   ...DISK_BUGS,
   ...EDGE_BUGS,

@@ -60,16 +60,4 @@ export const MEMBERSHIP_BUGS: readonly Mutant[] = [
       course: courseOf(['wipe', 'isolate-leader'], { spares: 3 }),
     },
   },
-  {
-    name: 'removed-not-forgotten',
-    what: 'The record of a removed member stays, so the node can never return with an empty disk.',
-    rule: 'kv forgetsRemovedMembers',
-    source: 'docs/operate.md#change-the-members',
-    symptom: 'NotConverged',
-    hunt: {
-      by: 'simulator',
-      rules: worldRules({ state: { forgetsRemovedMembers: () => false } }),
-      course: courseOf(['new-disk'], { thinkMs: 500, electionTimeoutMsMin: 1_000 }),
-    },
-  },
 ];

@@ -1,15 +1,10 @@
-/** Mutants of the replicated state, its sessions and its snapshots: rules 25 to 27, 32 to 35, 39. */
-import { NODE_RULES } from '#services/node/replica.js';
+/** Mutants of the replicated state, its sessions and its snapshots: rules 34 and 39. */
 import type { Mutant } from '../mutant.js';
 import {
   courseOf,
-  CUT_OFF,
   CUT_OFF_BEHIND_SNAPSHOT,
   EXPIRING_KEYS,
-  LATE_KEEP_ALIVES,
-  LEASES,
   RESENT,
-  RESTARTS,
   WRONG_CLOCKS,
 } from './courses.js';
 import { worldRules } from './mutation.js';
@@ -40,30 +35,6 @@ export const STATE_BUGS: readonly Mutant[] = [
     },
   },
   {
-    name: 'sessions-not-in-snapshot',
-    what: 'A state that is restored from a snapshot has lost its sessions and their answers.',
-    rule: 'kv restoresSessions (rule 33)',
-    source: 'reliability 15 bugs, no. 10; dissertation, 6.3',
-    symptom: 'equal state',
-    hunt: {
-      by: 'simulator',
-      rules: worldRules({ state: { restoresSessions: () => false } }),
-      course: RESTARTS,
-    },
-  },
-  {
-    name: 'applied-index-ahead-of-data',
-    what: 'The applied index that comes with a snapshot is one more than its data.',
-    rule: 'kv appliedBySnapshot (rule 25)',
-    source: 'reliability 15 bugs, no. 11; etcd 3.5 post-mortem',
-    symptom: 'equal state',
-    hunt: {
-      by: 'simulator',
-      rules: worldRules({ state: { appliedBySnapshot: (index) => index + 1 } }),
-      course: RESTARTS,
-    },
-  },
-  {
     name: 'snapshot-known-by-index',
     what: 'A log with any entry at a snapshot’s index counts as matching that snapshot.',
     rule: 'raft holdsSnapshot (rule 34)',
@@ -73,18 +44,6 @@ export const STATE_BUGS: readonly Mutant[] = [
       by: 'simulator',
       rules: worldRules({ core: { holdsSnapshot: (mine) => mine !== null } }),
       course: CUT_OFF_BEHIND_SNAPSHOT,
-    },
-  },
-  {
-    name: 'answers-who-asked-before',
-    what: 'A deposed leader answers its callers with the results of the entries that replaced theirs.',
-    rule: 'node forgetsProposals (R29)',
-    source: 'dissertation, 6.3; etcd, "apply wait by index"',
-    symptom: 'acknowledged means committed',
-    hunt: {
-      by: 'simulator',
-      rules: worldRules({ node: { forgetsProposals: () => false } }),
-      course: CUT_OFF,
     },
   },
   {
@@ -99,22 +58,10 @@ export const STATE_BUGS: readonly Mutant[] = [
       course: courseOf([], { capacity: 5_000, thinkMs: 20 }),
     },
   },
-  {
-    name: 'all-keys-in-one-event',
-    what: 'An operation on many keys is done in one event, and the node handles no messages meanwhile.',
-    rule: 'kv sliceOf',
-    source: 'etcd, "apply request took too long"',
-    symptom: 'bounded work',
-    hunt: {
-      by: 'simulator',
-      rules: worldRules({ state: { sliceOf: () => Infinity } }),
-      course: courseOf([], { large: true, sliceUnits: 10, faultsMs: 1_500 }),
-    },
-  },
 ];
 
-/** Leases and the deadlines of keys: core/raft/README.md has no numbers for them. */
-export const LEASE_BUGS: readonly Mutant[] = [
+/** The deadlines of keys: core/raft/README.md has no numbers for them. */
+export const DEADLINE_BUGS: readonly Mutant[] = [
   {
     name: 'expiry-by-own-clock',
     what: 'Each node deletes the keys that are due by its own wall clock.',
@@ -151,44 +98,6 @@ export const LEASE_BUGS: readonly Mutant[] = [
       by: 'simulator',
       rules: worldRules({ state: { isDue: (deadlineMs, timeMs) => deadlineMs + 2_000 <= timeMs } }),
       course: EXPIRING_KEYS,
-    },
-  },
-  {
-    name: 'lease-by-wall-clock',
-    what: 'A lease ends at a date, so a leader whose wall clock is ahead ends it early.',
-    rule: 'node leaseTermMs',
-    source: 'Kleppmann, "How to do distributed locking"',
-    symptom: 'before the time that its client was promised',
-    hunt: {
-      by: 'simulator',
-      rules: {
-        nodeOf: (clock) => ({ ...NODE_RULES, leaseTermMs: (ttlMs) => ttlMs - clock.errorMs }),
-      },
-      course: WRONG_CLOCKS,
-    },
-  },
-  {
-    name: 'old-lease-deadlines',
-    what: 'A new leader counts the time from before its election, when it knew of no keep-alive.',
-    rule: 'node leaseTermMs',
-    source: 'etcd, "lessor: extend leases on promote"',
-    symptom: 'before the time that its client was promised',
-    hunt: {
-      by: 'simulator',
-      rules: worldRules({ node: { leaseTermMs: (ttlMs, isOld) => (isOld ? 0 : ttlMs) } }),
-      course: LEASES,
-    },
-  },
-  {
-    name: 'late-keep-alive-ignored',
-    what: 'A keep-alive is answered although the end of its lease is already in the log.',
-    rule: 'node mayRenewLease',
-    source: 'etcd, lessor.Renew waits for a revoke in progress',
-    symptom: 'before the time that its client was promised',
-    hunt: {
-      by: 'simulator',
-      rules: worldRules({ node: { mayRenewLease: () => true } }),
-      course: LATE_KEEP_ALIVES,
     },
   },
 ];

@@ -1,10 +1,10 @@
 /** The entry of the copy of the simulator that `edit.ts` mutates. */
-import { run, type PlanOverrides } from '#simulator/cluster/index.js';
+import { run, type RunOptions } from '#simulator/cluster/index.js';
 import { etcdWire } from '#simulator/over-etcd/wire.js';
 import { runOverEtcd } from '#simulator/over-etcd/world.js';
 import { runLibrary } from '#testing/simulated-library/run.js';
 
-export type Course = PlanOverrides | 'over etcd' | 'library';
+export type Course = RunOptions | 'over etcd' | 'library';
 
 /** Runs one seed. Returns the report of the violation, or null. */
 export async function violationOf(seed: number, course: Course = {}): Promise<string | null> {

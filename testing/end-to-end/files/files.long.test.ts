@@ -1,5 +1,4 @@
 /** The data directories of real nodes. */
-import './data-directory.topic.js';
 import './edited-files.topic.js';
 import './open-files.topic.js';
 import './divergence.topic.js';

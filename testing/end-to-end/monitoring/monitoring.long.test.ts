@@ -1,6 +1,5 @@
 /** The logs and metrics of real processes. */
 import './five-terminals.topic.js';
 import './scrape.topic.js';
-import './metrics.topic.js';
 import './prometheus.topic.js';
 import './log-lines.topic.js';

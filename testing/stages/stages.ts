@@ -110,10 +110,7 @@ const BESIDE_ETCD = [
     NEWEST_ETCD,
     jest('newest-etcd', ON_NEWEST_ETCD, 'etcd/etcd.long backends/backends.long'),
   ),
-  needing(
-    NEWEST_ETCD,
-    jest('newest-etcd-archive', ON_NEWEST_ETCD, `commands/commands.long -t 'the archive'`),
-  ),
+  needing(NEWEST_ETCD, jest('newest-etcd-archive', ON_NEWEST_ETCD, 'commands/archive.long')),
   needing(NEWEST_ETCD, program('etcd-tenants', '--mb 200 --watches 2000 --kills 3')),
   program('etcd-applications'),
   program('patroni'),

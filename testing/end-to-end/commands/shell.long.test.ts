@@ -1,22 +1,221 @@
-/**
- * Exit code 0 means that all output was written. The commands of `relevo` run here with an output that fails.
- * A limit on the size of files acts like a disk that fills: first a short write, then an error.
- */
-import { spawnSync } from 'node:child_process';
+/** The command `relevo` as a part of a shell script: its exit codes, its jobs and its output. */
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import {
+  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
+  rmSync,
   statSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs';
+import { constants } from 'node:os';
 import { basename, join } from 'node:path';
-import { lockDirectory, LOCK_FILES } from '#runtime/lifecycle/index.js';
+import { shellQuote } from '#core/text/shell-quote.js';
+import { LOCK_FILES, lockDirectory } from '#runtime/lifecycle/index.js';
 import { ExitCode } from '#services/client/cli/exit-code.js';
+import { listProcesses } from '#services/client/cli/lock/process-table.js';
 import { needs } from '../../jest/needs.js';
 import { IS_FULL_SIZE } from '../../jest/size.js';
-import { outputOf, relevo, sharedCluster, spawnRelevo, type Fixture } from '../fixture.js';
+import { RELEVO } from '../command.js';
+import { NODE_COMPILE_CACHE } from '../compile-cache.js';
+import {
+  followersOf,
+  leaderOf,
+  outputOf,
+  relevo,
+  sharedCluster,
+  spawnRelevo,
+  temporaryDirectory,
+  until,
+  type Fixture,
+} from '../fixture.js';
+
+/** Nobody listens there: the port is the system's own. */
+const NOBODY = '127.0.0.1:1';
+
+/** The exit codes of `relevo`, as a shell sees them, each from a real cause. */
+describe('exit codes', () => {
+  test('0, 1, 2, 3 and 130 reach the shell', async () => {
+    const { connect, environment, prefix: key } = await sharedCluster({ nodes: 1 });
+    const run = (...words: string[]) => spawnRelevo(words, { environment });
+    const client = await connect();
+    await client.put(key, 'v');
+
+    expect(await run('get', key)).toEqual({ status: 0, out: 'v\n', err: '' });
+    expect(await run('cas', key, 'other', 'w')).toMatchObject({ status: 1, out: '' });
+    expect(await run('set', key, 'w', '--timeout', 'soon')).toMatchObject({ status: 2, out: '' });
+    const unavailable = await run('--endpoints', NOBODY, '--timeout', '300ms', 'set', key, 'w');
+    expect(unavailable).toMatchObject({ status: 3, out: '' });
+
+    const watching = run('watch', key);
+    let changes = '';
+    watching.child.stdout?.on('data', (data: Buffer) => (changes += data.toString()));
+    await until('the watch has seen a change', async () => {
+      await client.put(key, 'w');
+      return changes !== '';
+    });
+    watching.child.kill('SIGINT');
+    expect(await watching).toMatchObject({ status: 130 });
+  });
+
+  test.each([
+    ['peerPort', 'a peer port'],
+    ['httpPort', 'an HTTP port'],
+  ] as const)('2: a client at the %s learns which ports serve it', async (port, kind) => {
+    const { cluster } = await sharedCluster({ nodes: 1 });
+    for (const command of [['get', 'a'], ['cluster']]) {
+      const { status, err } = await relevo([String(cluster.node('ada')[port]), ...command]);
+      expect([status, err]).toEqual([2, expect.stringMatching(`${kind}.*2379.*6787`)]);
+      expect(err).not.toContain('same command again');
+    }
+  });
+
+  test('4: the printed command repeats the very write, which happens once', async () => {
+    const { cluster, connect, endpoint } = await sharedCluster();
+    // Reuse an open session, because no new one can be opened while the followers are frozen.
+    const client = await connect();
+    const [session = ''] = (await client.put('once', '0')).requestId.split(':');
+    const followers = await followersOf(cluster);
+    for (const name of followers) cluster.pause(name);
+
+    const words = ['--endpoints', endpoint, '--timeout', '1s', 'set', 'once', 'v'];
+    const { status, out, err } = await spawnRelevo(['--request-id', `${session}:2`, ...words]);
+    expect({ status, out }).toEqual({ status: 4, out: '' });
+    const printed = err.trim().split('\n').at(-1)?.trim().split(' ') ?? [];
+    expect(printed).toEqual(['relevo', '--request-id', `${session}:2`, ...words]);
+
+    for (const name of followers) cluster.resume(name);
+    await leaderOf(cluster);
+    const again = printed.slice(1).map((word) => (word === '1s' ? '15s' : word));
+    expect(await relevo(again)).toMatchObject({ status: 0 });
+    expect(await relevo(again)).toMatchObject({ status: 0 });
+    expect(await client.get('once')).toMatchObject({ text: 'v', version: 2 });
+  });
+});
+
+/** These do not end the command, are second names, or can't be caught. */
+const OTHER_SIGNALS =
+  /^SIG(HUP|CHLD|CONT|URG|WINCH|PIPE|XFSZ|TSTP|TTIN|TTOU|IOT|POLL|KILL|STOP|SEGV|BUS|FPE|ILL)$/;
+const SIGNALS = Object.keys(constants.signals).filter((name) => !OTHER_SIGNALS.test(name));
+
+/** It works until the file `work` is gone, and cleans up slowly. With an argument, it ignores SIGTERM. */
+const WORKER = `
+trap 'sleep 0.3 && : >cleaned; exit' TERM
+[ -z "$1" ] || trap '' TERM
+echo $$ >pid; : >work
+while [ -e work ]; do sleep 0.1; done`;
+
+const canRun = process.platform === 'linux' && spawnSync('script', ['--version']).status === 0;
+
+/** `relevo lock -- job` with real signals: the next owner never begins while a process of the job runs. */
+needs('Linux with the program script', canRun)('a job under relevo lock', () => {
+  let fixture: Fixture;
+  beforeEach(async () => {
+    fixture = await sharedCluster({ nodes: 1 });
+  });
+
+  async function start(job: string, isInTerminal = false) {
+    const { cluster, connect } = fixture;
+    const cwd = temporaryDirectory();
+    writeFileSync(join(cwd, 'worker'), WORKER);
+    const lock = ['--endpoints', cluster.endpoints.join(), 'lock', cwd, '--ttl', '10m'];
+    const words = [RELEVO, ...lock, '--', 'sh', '-c', job];
+    const line = `set -m; ${[process.execPath, ...words].map(shellQuote).join(' ')}; exit $?`;
+    const options = {
+      cwd,
+      env: { PATH: process.env['PATH'], SHELL: '/bin/sh', NODE_COMPILE_CACHE },
+      detached: true,
+    };
+    const child = isInTerminal
+      ? spawn('script', ['-qec', line, '/dev/null'], options)
+      : spawn(process.execPath, words, options);
+    let output = '';
+    for (const stream of [child.stdout, child.stderr])
+      stream.on('data', (data) => (output += String(data)));
+    const exit = once(child, 'exit').then(([code]) => code as unknown);
+    const client = await connect();
+    await until('the worker runs', () => existsSync(join(cwd, 'work')));
+    const worker = Number(readFileSync(join(cwd, 'pid'), 'utf8'));
+    const runs = (): boolean => listProcesses().some(({ pid }) => pid === worker);
+    return {
+      child,
+      exit,
+      runs,
+      prints: (text: string) => until(`it prints ${text}`, () => output.includes(text)),
+      finish: () => rmSync(join(cwd, 'work')),
+      loseLock: () => client.delete({ prefix: cwd }),
+      atNextOwner: async () => {
+        const next = await client.lock(cwd, { ttl: 600 });
+        const seen = { runs: runs(), cleaned: existsSync(join(cwd, 'cleaned')) };
+        await next.release();
+        return seen;
+      },
+    };
+  }
+
+  const CLEANED = { runs: false, cleaned: true };
+
+  // The jobs run at the same time, because they mostly wait.
+  test('cleans up before the lock is free, after each fatal signal', async () => {
+    const results = SIGNALS.map(async (signal) => {
+      const job = await start('sh worker; true');
+      job.child.kill(signal as NodeJS.Signals);
+      return { signal, ...(await job.atNextOwner()), exit: await job.exit };
+    });
+    expect(await Promise.all(results)).toEqual(
+      SIGNALS.map((signal) => ({ signal, ...CLEANED, exit: 143 })),
+    );
+  });
+
+  test('goes on after the end of a terminal to which it does not write', async () => {
+    const job = await start('sh worker; true');
+    job.child.kill('SIGHUP');
+    // The note about the second signal shows that the first one was handled.
+    job.child.kill('SIGTSTP');
+    await job.prints('is not suspended');
+    job.finish();
+    expect([await job.atNextOwner(), await job.exit]).toEqual([{ runs: false, cleaned: false }, 0]);
+  });
+
+  test.each(['setsid', 'env -i PATH="$PATH"'])(
+    'includes a process that it leaves behind with %s',
+    async (launcher) => {
+      const job = await start(`${launcher} sh worker & while [ ! -e work ]; do sleep 0.1; done`);
+      const next = job.atNextOwner();
+      await job.prints('the lock is held until');
+      job.finish();
+      expect([await next, await job.exit]).toEqual([{ runs: false, cleaned: false }, 0]);
+    },
+  );
+
+  test('is killed if it ignores that the lock is lost', async () => {
+    const job = await start('sh worker deaf; true');
+    await job.loseLock();
+    expect([await job.exit, job.runs()]).toEqual([4, false]);
+  });
+
+  test('is killed with the command', async () => {
+    const job = await start('sh worker deaf &');
+    await job.prints('the lock is held until');
+    process.kill(-Number(job.child.pid), 'SIGKILL');
+    await until('the worker has ended', () => !job.runs());
+    expect(await job.exit).toBeNull();
+  });
+
+  test('reads its terminal, goes on after Ctrl+Z, and cleans up after Ctrl+C', async () => {
+    const job = await start('sh worker & read word </dev/tty; echo "got $word"; wait', true);
+    job.child.stdin.write('\x1a');
+    await job.prints('is not suspended');
+    job.child.stdin.write('tea\n');
+    await job.prints('got tea');
+    job.child.stdin.write('\x03');
+    expect(await job.atNextOwner()).toEqual(CLEANED);
+    expect(await job.exit).not.toBe(0);
+  });
+});
 
 const NODES = '--nodes=1=127.0.0.1:1001';
 const RESTORE = `restore backup ${NODES}`;
@@ -65,6 +264,10 @@ function filesIn(folder: string): Record<string, string> {
   return Object.fromEntries(files.map((name) => [name, readFileSync(join(folder, name), 'utf8')]));
 }
 
+/**
+ * Exit code 0 means that all output was written. The commands of `relevo` run here with an output that fails.
+ * A limit on the size of files acts like a disk that fills: first a short write, then an error.
+ */
 needs('prlimit', spawnSync('prlimit', ['--version']).status === 0)('a lost output', () => {
   let fixture: Fixture;
   let folder: string;
@@ -74,7 +277,7 @@ needs('prlimit', spawnSync('prlimit', ['--version']).status === 0)('a lost outpu
     spawnRelevo(line.split(' '), { directory: folder, environment: fixture.environment, launcher });
 
   beforeEach(async () => {
-    // No other topic shares this cluster, so a watch can begin at revision 1.
+    // Only these tests share this cluster, so a watch can begin at revision 1.
     fixture = await sharedCluster({ nodes: 1, clusterName: 'uncompacted' });
     folder = fixture.directory;
     const backup = join(folder, 'backup');

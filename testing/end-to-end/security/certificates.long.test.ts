@@ -1,29 +1,128 @@
-/**
- * Replaces all certificates and their authorities under load. No request may fail.
- * The old files of a host then have no power. The last test shows what they can do until then.
- */
+/** Certificates at real processes: the users that they name, their renewal, and those of an operator. */
 import { X509Certificate } from 'node:crypto';
-import { cpSync } from 'node:fs';
+import { cpSync, mkdirSync } from 'node:fs';
 import { connect as connectHttp2, type ClientHttp2Session } from 'node:http2';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
+import { execa } from 'execa';
 import type { Identity } from '#core/storage/index.js';
+import { AdminClient } from '#proto/generated/relevo/v1/admin.js';
+import { metadataOf } from '#runtime/rpc/caller.js';
+import { dialEnvelopeStream, PeerKind } from '#runtime/rpc/envelope/index.js';
+import { GREETING } from '#runtime/rpc/envelope/testing/loopback.js';
 import { cleanUp, linkTo } from '#runtime/rpc/peer/testing/loopback.js';
-import { CLUSTER_SERVER_NAME } from '#runtime/tls/index.js';
-import { identityIn, issuedIn, read } from '#runtime/tls/testing/certificates.js';
+import { clientTlsOptions } from '#runtime/rpc/transport/client-tls.js';
+import { openClient } from '#runtime/rpc/transport/open-client.js';
+import { CertificateDirectory } from '#runtime/tls/authority/index.js';
+import { clientProfile, CLUSTER_SERVER_NAME, type TlsIdentity } from '#runtime/tls/index.js';
+import { DAY_MS, identityIn, issuedIn, read, TERMS } from '#runtime/tls/testing/certificates.js';
+import { fixedIdentity } from '#runtime/tls/testing/handshake.js';
+import { hasOpenssl, LOOPBACK, OpensslFolder } from '#runtime/tls/testing/openssl.js';
 import { Relevo } from '#services/client/index.js';
 import type { Cluster } from '#tools/cluster/index.js';
+import { KVClient, RangeRequest } from '../../generated/etcd/rpc.js';
+import { needs } from '../../jest/needs.js';
 import { sized } from '../../jest/size.js';
-import { afterTest, outputOf, relevo as command, sharedCluster, until } from '../fixture.js';
-import { changeSettings } from '../processes.js';
-import { certificateOf, ROOT, WITH_TLS_AND_USERS } from './clusters.js';
-import { OWN } from './ways-in.js';
+import {
+  afterTest,
+  outputOf,
+  ownCluster,
+  relevo as command,
+  until,
+  type Fixture,
+} from '../fixture.js';
+import { changeSettings, logOf, pageOf } from '../processes.js';
+import { runService, startService, type Environment, type Running } from '../service.js';
+import { portsOfCluster } from '../temporary.js';
+import {
+  certificateOf,
+  ownClusterWithUsers,
+  READER,
+  ROOT,
+  WITH_TLS_AND_USERS,
+} from './clusters.js';
+import {
+  all,
+  DASHBOARD_TOKEN,
+  MAY_NOT,
+  MAY_READ,
+  OTHER,
+  OWN,
+  tried,
+  type Caller,
+} from './ways-in.js';
+
+async function callerFor(
+  { cluster, connect }: Fixture,
+  name: string,
+  login?: { name: string; password: string },
+) {
+  const directory = await certificateOf(cluster, name);
+  const options = { tls: { directory }, ...(login && { user: login }) };
+  const [proxy, node] = [
+    await connect(undefined, options),
+    await connect(cluster.nodes[1]?.name, options),
+  ];
+  const identity = identityIn(directory, 'client');
+  afterTest(() => identity.close());
+  const addresses = {
+    proxy: cluster.endpoints[0] ?? '',
+    node: cluster.nodes[0]?.address ?? '',
+    dashboard: 0,
+  };
+  const caller: Caller = {
+    name,
+    password: '',
+    token: proxy.token,
+    identity,
+    proxy,
+    node,
+    addresses,
+  };
+  return caller;
+}
+
+/** Reads a key that only root may read, and claims in the metadata to be root. */
+async function readAsRoot({ identity, addresses: { proxy } }: Caller): Promise<string> {
+  const client = openClient(KVClient, proxy, clientTlsOptions(identity, proxy));
+  const request = { ...RangeRequest.decode(new Uint8Array()), key: Buffer.from(OTHER) };
+  const details = await new Promise<string>((resolve) => {
+    client.range(request, metadataOf({ certificate: 'root', address: '10.0.0.1' }), (error) =>
+      resolve(error?.details ?? 'done'),
+    );
+  });
+  client.close();
+  return details;
+}
+
+/** A client whose certificate has the name of a user needs no password, and can't be anybody else. */
+describe('certificates of users', () => {
+  test('the name in a certificate identifies a user, on every access path', async () => {
+    const fixture = await ownClusterWithUsers(WITH_TLS_AND_USERS);
+    // There is no user of this name.
+    const stranger = await callerFor(fixture, 'prompt');
+    expect(await tried({ ...MAY_READ, ...MAY_NOT }, stranger)).toEqual(
+      all({ ...MAY_READ, ...MAY_NOT }, 'refused'),
+    );
+    expect(await readAsRoot(stranger)).toBe('etcdserver: user name is empty');
+    const reader = await callerFor(fixture, READER.name);
+    expect(await tried(MAY_READ, reader)).toEqual(all(MAY_READ, 'done'));
+    expect(await tried(MAY_NOT, reader)).toEqual(all(MAY_NOT, 'refused'));
+    expect(await readAsRoot(reader)).toBe('etcdserver: permission denied');
+    const root = await callerFor(fixture, 'root');
+    expect(await tried(MAY_NOT, root)).toEqual(all(MAY_NOT, 'done'));
+
+    // A client that logs in has only the rights of that login.
+    const both = await callerFor(fixture, 'root', READER);
+    expect(await tried(MAY_NOT, both)).toEqual(all(MAY_NOT, 'refused'));
+  });
+});
 
 /** Identities of ada, bob, cy and the proxy. A node loads server.pem twice: for clients, and for proxies. */
-const EXPECTED = [4, 4, 4, 2];
+const IDENTITIES = [4, 4, 4, 2];
 
-const NAMES = ['ada', 'bob', 'cy', 'proxy'];
+const PROCESSES = ['ada', 'bob', 'cy', 'proxy'];
 const inTls = ({ dataDirectory }: Cluster, path = ''): string => join(dataDirectory, 'tls', path);
 
 /** The serial number of the certificate that a process now shows to new connections. */
@@ -45,13 +144,13 @@ const written = (cluster: Cluster, path: string): string =>
 
 /** How many certificates each process has loaded since its start. */
 const renewed = (cluster: Cluster): number[] =>
-  NAMES.map(
+  PROCESSES.map(
     (name) =>
       read(join(cluster.logDirectory, `${name}.log`)).split('certificate renewed').length - 1,
   );
 
 async function untilRenewed(cluster: Cluster, since: readonly number[]): Promise<void> {
-  const wanted = since.map((count, at) => count + (EXPECTED[at] ?? 0));
+  const wanted = since.map((count, at) => count + (IDENTITIES[at] ?? 0));
   await until('all certificates are renewed', () =>
     renewed(cluster).every((count, at) => count >= (wanted[at] ?? 0)),
   );
@@ -108,9 +207,13 @@ async function connectAsThief(cluster: Cluster, stolen: string): Promise<ClientH
   return (await Promise.all(sessions)).flat();
 }
 
+/**
+ * Replaces all certificates and their authorities under load. No request may fail.
+ * The old files of a host then have no power. The test of the lying member shows what they can do until then.
+ */
 describe('the rotation of certificates', () => {
   test('both authorities are replaced under load in three steps: no request fails, and the old ones are no longer trusted', async () => {
-    const { cluster, connect, directory } = await sharedCluster(WITH_TLS_AND_USERS);
+    const { cluster, connect, directory } = await ownClusterWithUsers(WITH_TLS_AND_USERS);
     const asRoot = { tls: { directory: await certificateOf(cluster, 'root') } };
     const rotate = (step: string) =>
       outputOf(command(['certs', inTls(cluster), '--rotate-authority', step]));
@@ -168,9 +271,8 @@ describe('the rotation of certificates', () => {
     await callers.end();
   });
 
-  // It leaves only one node, so it is the last test of this cluster.
   test('a member that lies exhausts the term, and `recover` brings the cluster back', async () => {
-    const { cluster, connect } = await sharedCluster(WITH_TLS_AND_USERS);
+    const { cluster, connect } = await ownClusterWithUsers(WITH_TLS_AND_USERS);
     const [ada, cy] = [cluster.node('ada'), cluster.node('cy')];
     await cluster.stop('cy');
     const file = JSON.parse(read(join(cy.dataDirectory, 'identity.json'))) as {
@@ -197,5 +299,259 @@ describe('the rotation of certificates', () => {
     await relevo.put('after', 'recovery');
     expect(await relevo.get(OWN)).not.toBeNull();
     expect(read(voteFile)).toMatch(/"term":\d,/);
+  });
+});
+
+/** Certificates near their end warn wherever an operator looks, until they are renewed. */
+test('certificates announce their end, and the advice ends the warning', async () => {
+  const { cluster, relevo, directory, environment } = await ownCluster({
+    nodes: 2,
+    tls: true,
+    environment: { DASHBOARD_TOKEN },
+  });
+  expect((await relevo('cluster')).err).toBe('');
+  const folder = join(cluster.dataDirectory, 'tls');
+  const aged = new CertificateDirectory(folder, {
+    ...TERMS,
+    days: 365,
+    renewDays: 1_000,
+    now: Date.now() - 355 * DAY_MS,
+  });
+  await aged.ensure(aged.listProcesses());
+  const warning = 'expires in 9 days; to renew, run `relevo certs DIR --days 365`';
+
+  for (const service of [...cluster.nodes, ...cluster.proxies]) {
+    await until(`${service.name} warns`, () => logOf(service).includes(warning));
+    const metrics = await pageOf(service, '/metrics');
+    const [, seconds] =
+      /^relevo_certificate_warning_timestamp_seconds\S+ (\S+)/m.exec(metrics) ?? [];
+    expect((Date.now() - Number(seconds) * 1_000) / DAY_MS).toBeCloseTo(20, 1);
+  }
+  await until('the command warns of all', async () =>
+    (await relevo('cluster')).err.includes(`ada, bob, proxy, this client ${warning}`),
+  );
+  const { out } = await relevo('doctor');
+  expect(out).toContain('warn  client certificate: valid for 9 days; to renew');
+  expect(out).toContain(`ada, bob, proxy ${warning}`);
+  const state = await fetch(`http://127.0.0.1:${cluster.proxies[0]?.httpPort}/api/state`, {
+    headers: { authorization: `Bearer ${DASHBOARD_TOKEN}` },
+  });
+  expect(await state.text()).toContain('"holders":["ada","bob","proxy"]');
+
+  const interrupt = new AbortController();
+  afterTest(() => interrupt.abort());
+  let log = '';
+  const archiver = command(['archive', 'run', join(directory, 'archive')], {
+    environment,
+    signal: interrupt.signal,
+    onStderr: (text) => (log += text),
+  });
+  await until('the archiver warns', () => log.includes(`the archiver ${warning}`));
+  interrupt.abort();
+  await archiver;
+
+  // The last report of a dead node must not keep the warning alive.
+  await cluster.kill('bob');
+  expect((await command(['certs', folder, '--days', '365'])).status).toBe(0);
+  await until('the warning ends', async () => {
+    const answer = await relevo('cluster');
+    return answer.out.includes('ada') && !answer.err.includes('certificate');
+  });
+});
+
+/** Real processes with certificates as kubeadm makes them for etcd: one authority for all, and only names. */
+describe("an operator's certificates", () => {
+  const NAMES = ['ada', 'bob'];
+  const START_MS = 120_000;
+  const files = new OpensslFolder();
+  /** The first port of the cluster. */
+  let first = 0;
+  const address = (offset: number): string => `127.0.0.1:${first + offset}`;
+  /** Offsets from the first port. */
+  const [NODE, PEER, PROXY] = [0, 10, 30];
+  const running: Running[] = [];
+
+  function settingsOf(name: string): Environment {
+    const [certificate, key] = [files.path(`${name}.crt`), files.path(`${name}.key`)];
+    return {
+      NODES: NAMES.map((_each, at) => `${at + 1}=${address(at)}/${first + PEER + at}`).join(','),
+      CERT_FILE: certificate,
+      KEY_FILE: key,
+      TRUSTED_CA_FILE: files.path('ca.crt'),
+      CLIENT_CERT_AUTH: 'optional',
+      PEER_CERT_FILE: certificate,
+      PEER_KEY_FILE: key,
+      PEER_TRUSTED_CA_FILE: files.path('ca.crt'),
+      PEER_CERT_ALLOWED_CN: NAMES.join(','),
+      PROXY_CERT_ALLOWED_CN: 'proxy',
+    };
+  }
+
+  function start(service: 'follower' | 'proxy', name: string, more: Environment): void {
+    mkdirSync(files.path(name));
+    running.push(startService(service, files.path(name), { ...settingsOf(name), ...more }));
+  }
+
+  const flagsOf = (name: string | null): string[] => [
+    ...['--cacert', files.path('ca.crt')],
+    ...(name === null
+      ? []
+      : ['--cert', files.path(`${name}.crt`), '--key', files.path(`${name}.key`)]),
+  ];
+
+  const relevo = (name: string | null, ...words: string[]) =>
+    command(['--endpoints', address(PROXY), '--timeout', '60s', ...flagsOf(name), ...words]);
+
+  async function startAll(): Promise<void> {
+    ({ first } = portsOfCluster());
+    files.issue('ca', { isAuthority: true });
+    for (const name of [...NAMES, 'proxy']) files.issue(name, { by: 'ca', names: LOOPBACK });
+    files.issue('root', { by: 'ca', usage: 'clientAuth' });
+    files.issue('app', { by: 'ca', names: `${LOOPBACK},URI:relevo:proxy,URI:relevo:node:2` });
+    for (const [at, name] of NAMES.entries()) {
+      start('follower', name, { NODE_ID: String(at + 1), HTTP_PORT: String(first + 20 + at) });
+    }
+    start('proxy', 'proxy', {
+      PROXY_PORT: String(first + PROXY),
+      PROXY_HTTP_PORT: String(first + 31),
+    });
+    await until(
+      'the proxy listens',
+      () => running.every(({ output }) => output().includes('listening')),
+      START_MS,
+    );
+    const results = [
+      await relevo(null, 'set', 'a', 'secret'),
+      await relevo(null, 'auth', 'enable', 'pw'),
+    ];
+    for (const result of results) expect(result).toMatchObject({ status: 0, err: '' });
+  }
+
+  /** `asService`: it asks for the certificates of the cluster, as a proxy does. */
+  function identityOf(name: string | null, asService: boolean): TlsIdentity {
+    const profile = clientProfile({
+      authority: files.path('ca.crt'),
+      certificate: name && files.path(`${name}.crt`),
+      key: name && files.path(`${name}.key`),
+    });
+    return fixedIdentity(asService ? { ...profile, trust: { kind: 'authority' } } : profile);
+  }
+
+  /** Greets as a proxy. */
+  function greet(port: number, identity: TlsIdentity): Promise<string> {
+    const greeting = { ...GREETING, kind: PeerKind.PEER_KIND_PROXY, clusterId: '' };
+    return new Promise((resolve) => {
+      const dial = dialEnvelopeStream(
+        address(port),
+        greeting,
+        {
+          connected: () => {
+            resolve('accepted');
+            dial.close();
+          },
+          lost: ({ message }) => resolve(message),
+          state: () => undefined,
+          replies: () => undefined,
+        },
+        { identity },
+      );
+    });
+  }
+
+  /** Asks for something that only root may see, and names root as the caller. */
+  function askAsRoot(identity: TlsIdentity): Promise<string> {
+    const client = openClient(
+      AdminClient,
+      address(NODE),
+      clientTlsOptions(identity, address(NODE)),
+    );
+    return new Promise((resolve) => {
+      client.hashKeys({ node: 1, revision: 1 }, metadataOf({ certificate: 'root' }), (error) => {
+        client.close();
+        resolve(error === null ? 'done' : 'refused');
+      });
+    });
+  }
+
+  afterAll(async () => {
+    await Promise.all(running.map(({ stop }) => stop()));
+    files.remove();
+  });
+
+  needs('OpenSSL 3', hasOpenssl())('in a cluster', () => {
+    beforeAll(startAll, 2 * START_MS);
+
+    test('a node with one authority for all does not start without the names', async () => {
+      const names = { PEER_CERT_ALLOWED_CN: '', PROXY_CERT_ALLOWED_CN: '' };
+      const { status, output } = await runService('follower', {
+        ...settingsOf('ada'),
+        ...names,
+        NODE_ID: '1',
+      });
+      expect(status).toBeGreaterThan(0);
+      expect(output).toMatch(/a client could act as a node.*PEER_CERT_ALLOWED_CN/);
+    });
+
+    test('the certificate or a login names the user', async () => {
+      expect((await relevo('root', 'get', 'a')).out).toContain('secret');
+      expect((await relevo(null, '--user', 'root:pw', 'get', 'a')).out).toContain('secret');
+      for (const name of ['app', 'proxy', null]) {
+        expect(await relevo(name, 'get', 'a')).toMatchObject({
+          out: '',
+          err: expect.stringMatching(/user|log in/) as string,
+        });
+      }
+    });
+
+    test('a listed proxy may name any user', async () => {
+      expect(await greet(NODE, identityOf('proxy', true))).toBe('accepted');
+      expect(await askAsRoot(identityOf('proxy', true))).toBe('done');
+    });
+
+    test.each(['app', null])(
+      'the client %s is no proxy, and passes no gate of the cluster',
+      async (name) => {
+        expect(await greet(NODE, identityOf(name, false))).toMatch(/cannot be a proxy/);
+        for (const port of [NODE, PEER]) {
+          expect(await greet(port, identityOf(name, true))).toMatch(
+            /not that of a proxy or node|has no certificate/,
+          );
+        }
+        for (const asService of [false, true])
+          expect(await askAsRoot(identityOf(name, asService))).toBe('refused');
+      },
+    );
+
+    test('curl works in HTTP/2, as the user of its certificate', async () => {
+      const curl = async (
+        name: string | null,
+        path: string,
+        ...more: string[]
+      ): Promise<string> => {
+        const all = [
+          '-sS',
+          '-w',
+          ' %{http_version} %{http_code}',
+          ...flagsOf(name),
+          ...more,
+          `https://${address(PROXY)}${path}`,
+        ];
+        return (await execa('curl', all)).stdout;
+      };
+      expect(await curl(null, '/health')).toMatch(/"health":"true".* 2 200$/s);
+      expect(await curl(null, '/health', '--tls-max', '1.2')).toMatch(/ 2 200$/);
+      expect(await curl('root', '/v3/kv/range', '-d', '{"key":"YQ=="}')).toMatch(
+        /c2VjcmV0.* 2 200$/s,
+      );
+      expect(await curl(null, '/v3/kv/range', '-d', '{"key":"YQ=="}')).toMatch(/ 2 400$/);
+    });
+
+    test('doctor reads the same settings', async () => {
+      const { out } = await command(['doctor', '--as', 'proxy'], {
+        directory: files.path('proxy'),
+      });
+      expect(out).toMatch(/server certificate.*valid for/);
+      expect(out).toMatch(/2 of 2 voters/);
+    });
   });
 });

@@ -1,10 +1,10 @@
-/** The clusters that the topics of this folder share. */
+/** The clusters that the tests of this folder use. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CertificateDirectory } from '#runtime/tls/authority/index.js';
 import { TERMS } from '#runtime/tls/testing/certificates.js';
 import type { Cluster } from '#tools/cluster/index.js';
-import type { Fixture, SharedOptions } from '../fixture.js';
+import { ownCluster, type Fixture, type SharedOptions } from '../fixture.js';
 import { DASHBOARD_TOKEN, OTHER, OWN } from './ways-in.js';
 
 export const ROOT = { name: 'root', password: 'password of root' };
@@ -29,6 +29,16 @@ export const WITH_USERS: SharedOptions = {
   prepare: addUsers,
 };
 export const WITH_TLS_AND_USERS: SharedOptions = { ...CALM, tls: true, prepare: addUsers };
+
+/** Such a cluster for one test, which changes its certificates or tries what could change any user. */
+export async function ownClusterWithUsers({
+  prepare,
+  ...options
+}: SharedOptions): Promise<Fixture> {
+  const fixture = await ownCluster(options);
+  await prepare?.(fixture);
+  return fixture;
+}
 
 async function addUsers({ connect }: Fixture): Promise<void> {
   const client = await connect();

@@ -1,6 +1,6 @@
 /**
  * Calls every method in the table of methods for a key, a lease and a user that are not the caller's. The requests are
- * made from the descriptions of the messages. So a new method must refuse them, unless users.topic.ts lists it.
+ * made from the descriptions of the messages. So a new method must refuse them, unless users.long.test.ts lists it.
  */
 import { Client, status, type ServiceError } from '@grpc/grpc-js';
 import {

@@ -1,12 +1,22 @@
-/** Starts the services as a person does, one in each terminal. Each step must be readable in the right output. */
+/** What real processes write to their terminals and their logs. */
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { Relevo } from '#services/client/index.js';
+import type { Cluster } from '#tools/cluster/index.js';
 import { needs } from '../../jest/needs.js';
 import { FIRST_NODE_ID, folderWithDotEnv } from '../by-hand.js';
-import { afterTest, outputOf, relevo, until } from '../fixture.js';
+import {
+  afterTest,
+  followersOf,
+  leaderOf,
+  outputOf,
+  ownCluster,
+  relevo,
+  sharedCluster,
+  until,
+} from '../fixture.js';
 import { startService, type Running } from '../service.js';
 
 /**
@@ -110,7 +120,7 @@ async function expectWrite(key: string, leader: Terminal, followers: Terminal[])
   return Number(index);
 }
 
-interface Cluster {
+interface Terminals {
   readonly proxy: Terminal;
   readonly ada: Terminal;
   readonly followers: readonly [bob: Terminal, cy: Terminal];
@@ -123,7 +133,7 @@ interface Election {
   readonly term: number;
 }
 
-async function expectFirstElection(): Promise<Cluster> {
+async function expectFirstElection(): Promise<Terminals> {
   running = [];
   ({ folder, proxyPort } = await folderWithDotEnv(3, {
     // This is the default on a terminal.
@@ -151,7 +161,7 @@ async function expectFirstElection(): Promise<Cluster> {
 }
 
 async function expectFailover(
-  { proxy, ada, followers }: Cluster,
+  { proxy, ada, followers }: Terminals,
   stop: (typeof STOPS)[number],
 ): Promise<Election> {
   // The followers are paused, so that the election lasts until a request has arrived. A new process would
@@ -225,6 +235,7 @@ function expectNoUnwantedLines(): void {
     expect({ [rule]: lines.filter((line) => pattern.test(line)) }).toEqual({ [rule]: [] });
 }
 
+/** Starts the services as a person does, one in each terminal. Each step must be readable in the right output. */
 describe('five terminals', () => {
   test.each(STOPS)(
     'if $how ends the leader, the terminals explain each step from the first election to its return',
@@ -281,5 +292,123 @@ needs('script of util-linux', hasScript)('on a terminal', () => {
     expect(screen).not.toContain('put city');
     terminal.stdin.write(CTRL.Q);
     await until('the lines appear after Ctrl+Q', () => screen.includes('put city'));
+  });
+});
+
+interface Line {
+  readonly node: string;
+  readonly event: string;
+  readonly currentTerm?: number;
+  readonly request?: string;
+  readonly peer?: string;
+  readonly ms?: number;
+  readonly code?: string;
+}
+
+/** Lines from before the directory was read, or about the process itself. */
+const WITHOUT_TERM = new Set(['starts-as-follower', 'stopping']);
+
+/** No test may put load on this cluster: after that, the limiter only counts requests. */
+const WITHOUT_LOAD = { environment: { LOG_LEVEL: 'debug' } };
+
+function peersReached(cluster: Cluster, name: string): Set<string | undefined> {
+  const reached = linesOf(cluster, name).filter(({ event }) => event === 'connected-to-peer');
+  return new Set(reached.map(({ peer }) => peer));
+}
+
+function linesOf(cluster: Cluster, name: string): Line[] {
+  const text = readFileSync(cluster.process(name).settings.logFile, 'utf8');
+  // What follows the last line feed is still being written.
+  return text
+    .slice(0, text.lastIndexOf('\n') + 1)
+    .split('\n')
+    .filter((line) => line.startsWith('{'))
+    .map((line) => JSON.parse(line) as Line);
+}
+
+/** The log lines of nodes and proxies contain the process's name, the term, and the id of the request. */
+describe('log lines', () => {
+  test('a refused write appears with its id in the logs of proxy and leader, without key or value', async () => {
+    const { cluster, connect } = await sharedCluster(WITHOUT_LOAD);
+    const client = await connect();
+    await client.put('a', '1');
+    const leader = await leaderOf(cluster);
+    const refused = client.put('k'.repeat(1.5 * 1024 * 1024 - 20), 'secret-value');
+    await expect(refused).rejects.toMatchObject({ code: 'too-large' });
+    for (const name of [leader, 'proxy']) {
+      const refusals = () => linesOf(cluster, name).filter(({ code }) => code === 'too-large');
+      await until(`${name} has logged it`, () => refusals().length > 0);
+      const [line] = refusals();
+      expect(line).toMatchObject({ event: name === 'proxy' ? 'request-refused' : 'write-refused' });
+      expect(line?.request).toMatch(/^\d+:\d+$/);
+      expect(line?.currentTerm).toBeGreaterThan(0);
+      expect(JSON.stringify(linesOf(cluster, name))).not.toMatch(/secret|kkkk/);
+    }
+  });
+
+  test('R10 every line of a node has its name and its term, also those of connections and recovery', async () => {
+    const { cluster, connect } = await sharedCluster(WITHOUT_LOAD);
+    const client = await connect();
+    await client.put('a', '1');
+    const victim = await leaderOf(cluster);
+    // A node that had not connected to it yet loses no connection.
+    await until('every node has reached the others', () =>
+      cluster.nodes.every(({ name }) => peersReached(cluster, name).size === 2),
+    );
+    await cluster.kill(victim);
+    await client.put('a', '2');
+    await cluster.start(victim);
+    await cluster.waitUntilReady();
+    for (const { name } of cluster.nodes) {
+      const lines = linesOf(cluster, name);
+      expect(lines.every(({ node }) => node === name)).toBe(true);
+      const bare = lines.filter(({ currentTerm }) => typeof currentTerm !== 'number');
+      expect(bare.filter(({ event }) => !WITHOUT_TERM.has(event))).toEqual([]);
+      const events = new Set(lines.map(({ event }) => event));
+      const expected = ['role-with-leader', 'recovered', 'connected-to-peer', 'listening'];
+      if (name !== victim) expected.push('lost-peer');
+      expect([...events]).toEqual(expect.arrayContaining(expected));
+    }
+  });
+
+  test('a slow write appears with its id in the proxy’s log', async () => {
+    const { cluster, connect } = await sharedCluster(WITHOUT_LOAD);
+    const client = await connect();
+    await client.put('a', '1');
+    const followers = await followersOf(cluster);
+    for (const name of followers) cluster.pause(name);
+    const began = performance.now();
+    const write = client.put('slow', '1');
+    await until('the leader gave up', async () => (await cluster.leader()) === null);
+    await until('it has taken over a second', () => performance.now() - began > 1_100);
+    for (const name of followers) cluster.resume(name);
+    const { requestId } = await write;
+    const find = () => linesOf(cluster, 'proxy').find(({ request }) => request === requestId);
+    await until('it is logged', () => find() !== undefined);
+    expect(find()?.event).toMatch(/^request-(slow|held|retried)$/);
+    expect(find()?.ms).toBeGreaterThan(500);
+  });
+
+  test('with users, no key appears from the first request on, also on a node that missed the change', async () => {
+    const { cluster, connect } = await ownCluster({ environment: { LOG_LEVEL: 'debug' } });
+    const client = await connect();
+    await client.put('public', 'secret');
+    const [absent = ''] = await followersOf(cluster);
+    await cluster.kill(absent);
+    await client.auth.enable('secret');
+    await expect(client.get('secret')).rejects.toMatchObject({ outcome: 'refused' });
+    const root = await connect(undefined, { user: { name: 'root', password: 'secret' } });
+    await root.put('secret', 'secret');
+    await root.get('secret');
+    await root.delete('secret');
+    await cluster.start(absent);
+    for (const { name } of [...cluster.nodes, ...cluster.proxies]) {
+      const text = (): string => JSON.stringify(linesOf(cluster, name));
+      await until(`${name} has logged the last write`, () =>
+        text().includes('"operation":"delete"'),
+      );
+      expect(text()).not.toContain('secret');
+    }
+    expect(JSON.stringify(linesOf(cluster, 'proxy'))).toContain('put public');
   });
 });

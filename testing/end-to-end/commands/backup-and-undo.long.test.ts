@@ -1,10 +1,21 @@
-/** Backups of real clusters, and new clusters from a backup or from the disk of a survivor. */
-import { rmSync, readFileSync } from 'node:fs';
+/** The ways to get lost data back without an archive: backups, recovery from a disk, snapshots for etcd, and undo. */
+import { createHash } from 'node:crypto';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
+import { Client, credentials, status } from '@grpc/grpc-js';
+import { METHODS } from '#core/api/methods.js';
+import { movedStore } from '#core/kv/etcd-snapshot/testing/databases.js';
+import { decodeViews } from '#core/protobuf/index.js';
+import { SnapshotResponse } from '#proto/generated/messages.js';
 import { ExitCode } from '#services/client/cli/index.js';
-import type { Relevo } from '#services/client/index.js';
+import { hasCode, Relevo } from '#services/client/index.js';
+import type { Cluster } from '#tools/cluster/index.js';
+import { sized } from '../../jest/size.js';
+import { needsEtcd, proxyBefore, sharedEtcd } from '../etcd-fixture.js';
 import {
+  afterTest,
   emptyCluster,
   followersOf,
   idleCluster,
@@ -12,10 +23,82 @@ import {
   outputOf,
   ownCluster,
   relevo,
+  spawnRelevo,
+  temporaryDirectory,
   until,
   type Fixture,
 } from '../fixture.js';
 import type { TemporaryOptions } from '../temporary.js';
+
+/** At least twice as much as the buffers between a node and the client hold. */
+const SNAPSHOT_KEYS = 24;
+const SNAPSHOT_VALUE = 'x'.repeat(1024 * 1024);
+
+/** Reads the first message, waits for `meanwhile`, and reads the rest. Resolves with the state in the file. */
+async function download(cluster: Cluster, meanwhile?: () => Promise<void>) {
+  const client = new Client(cluster.endpoints[0] ?? '', credentials.createInsecure());
+  const same = (message: Buffer): Buffer => message;
+  const blobs: Uint8Array[] = [];
+  try {
+    const call = client.makeServerStreamRequest(METHODS.Snapshot.path, same, same, Buffer.alloc(0));
+    for await (const message of call) {
+      if (blobs.push(decodeViews(SnapshotResponse, message as Buffer).blob) === 1)
+        await meanwhile?.();
+    }
+  } finally {
+    client.close();
+  }
+  const checksum = Buffer.from(blobs.pop() ?? []);
+  const database = Buffer.concat(blobs);
+  expect(checksum).toEqual(createHash('sha256').update(database).digest());
+  return movedStore(database);
+}
+
+async function filledCluster(): Promise<Fixture> {
+  const fixture = await emptyCluster({ environment: { QUEUE_TIMEOUT: '3s' } });
+  const client = await fixture.connect();
+  for (let n = 0; n < SNAPSHOT_KEYS; n++) await client.put(`key ${n}`, SNAPSHOT_VALUE);
+  return fixture;
+}
+
+/** Maintenance.Snapshot while nodes fail. `npm run test:long -- etcd-move` gives such files to a real etcd. */
+describe("a snapshot in etcd's format", () => {
+  test('a snapshot keeps its revision through writes, a compaction, and a pause of each node', async () => {
+    const { cluster, connect } = await filledCluster();
+    const client = await connect();
+    const filled = await client.getWithMeta('none');
+    const store = await download(cluster, async () => {
+      const { revision } = await client.delete({ all: true });
+      const body = JSON.stringify({ revision });
+      const url = `http://${cluster.endpoints[0]}/v3/kv/compaction`;
+      expect((await fetch(url, { method: 'POST', body })).status).toBe(200);
+      for (const { name } of cluster.nodes) {
+        cluster.pause(name);
+        await until(`the proxy misses ${name}`, async () => {
+          const { nodes } = await cluster.status();
+          return nodes.some(({ state, silentMs }) => state?.name === name && silentMs > 1_000);
+        });
+        cluster.resume(name);
+        await cluster.waitUntilReady();
+      }
+    });
+    expect([store.revision, store.keyCount]).toEqual([filled.revision, SNAPSHOT_KEYS]);
+  });
+
+  test('a snapshot fails if its node dies, and the last node still gives one', async () => {
+    const { cluster } = await filledCluster();
+    const leader = await cluster.leader();
+    const followers = cluster.nodes.filter(({ name }) => name !== leader);
+    const killed = download(cluster, async () => {
+      await Promise.all(followers.map(({ name }) => cluster.kill(name)));
+    });
+    await expect(killed).rejects.toMatchObject({
+      code: status.UNAVAILABLE,
+      details: expect.stringContaining('take another one') as string,
+    });
+    expect((await download(cluster)).keyCount).toBe(SNAPSHOT_KEYS);
+  });
+});
 
 const CALLERS = 8;
 
@@ -39,6 +122,7 @@ async function restore(
   return { ...fixture, revision };
 }
 
+/** Backups of real clusters, and new clusters from a backup or from the disk of a survivor. */
 describe('backup and restore', () => {
   test('without a majority, `backup` with a password advises `recover`, which saves the keys', async () => {
     const old = await ownCluster({});
@@ -216,5 +300,126 @@ describe('backup and restore', () => {
     const { status, out, err } = await backupBy('reader');
     expect([status, out, err]).toEqual([ExitCode.usage, '', expect.stringContaining('role root')]);
     expect((await backupBy('root')).out).toContain('{"user":"reader"');
+  });
+});
+
+const KEYS_PER_WRITE = 100;
+const DELETED_KEYS = KEYS_PER_WRITE * sized(50);
+
+const keyOf = (index: number): string => `app/services/${String(index).padStart(8, '0')}`;
+const valueOf = (key: string): Buffer =>
+  createHash('shake256', { outputLength: 1024 }).update(key).digest();
+
+/** Writes and reads until the signal, and rejects at the first error. Returns the longest round in milliseconds. */
+async function useCluster(client: Relevo, signal: AbortSignal): Promise<number> {
+  let longestMs = 0;
+  for (let round = 0; !signal.aborted; round++) {
+    const startedMs = performance.now();
+    await client.put('neighbour', String(round));
+    expect((await client.get('neighbour'))?.text).toBe(String(round));
+    longestMs = Math.max(longestMs, performance.now() - startedMs);
+    await pause(10);
+  }
+  return longestMs;
+}
+
+function defineLargeUndo(name: string, findEndpoint: () => Promise<string>): void {
+  test(`${DELETED_KEYS} deleted keys come back, and another client gets no error`, async () => {
+    const endpoint = await findEndpoint();
+    const client = await Relevo.connect(endpoint);
+    afterTest(() => client.close());
+    const options = {
+      directory: temporaryDirectory(),
+      environment: { RELEVO_ENDPOINTS: endpoint },
+    };
+    const groups = Array.from({ length: DELETED_KEYS / KEYS_PER_WRITE }, (_, group) =>
+      Array.from({ length: KEYS_PER_WRITE }, (_, at) => keyOf(group * KEYS_PER_WRITE + at)),
+    );
+    for (const keys of groups) {
+      await client.txn({ success: keys.map((key) => ({ kind: 'put', key, value: valueOf(key) })) });
+    }
+    const done = new AbortController();
+    const deleteAndUndo = async (): Promise<number> => {
+      const { deleted, revision } = await client.delete({ prefix: 'app/' });
+      expect(deleted).toBe(DELETED_KEYS);
+      const startedMs = performance.now();
+      const line = `undo --prefix app/ --since ${revision} --deletions --yes`;
+      await outputOf(spawnRelevo(line.split(' '), options));
+      return performance.now() - startedMs;
+    };
+    const [longestMs, tookMs] = await Promise.all([
+      useCluster(client, done.signal),
+      deleteAndUndo().finally(() => done.abort()),
+    ]);
+    process.stderr.write(
+      `${name}: ${DELETED_KEYS} keys were back after ${(tookMs / 1_000).toFixed(1)} s; the slowest put and get beside it took ${longestMs.toFixed(0)} ms\n`,
+    );
+    for (const keys of groups) {
+      const { pairs } = await client.range({ key: keys[0] ?? '', end: `${keys.at(-1) ?? ''}\0` });
+      const intact = pairs.filter(({ key, value }) => value.equals(valueOf(String(key))));
+      expect(intact.map(({ keyText }) => keyText)).toEqual(keys);
+    }
+  }, 600_000);
+}
+
+/**
+ * Deletes many keys of 1 KiB, and brings them back beside another client. It prints the time, which it does not check.
+ * `TEST_SIZE=20` gives 100,000 keys.
+ */
+describe("a large undo on Relevo's nodes", () => {
+  defineLargeUndo('Relevo', async () => (await emptyCluster()).endpoint);
+});
+
+needsEtcd('a large undo in front of etcd', () => {
+  defineLargeUndo(
+    'etcd',
+    async () => (await proxyBefore(await sharedEtcd({ members: 1 }))).endpoint,
+  );
+});
+
+describe('near the quota', () => {
+  /** 90 % of the quota. */
+  const keys = 720;
+
+  async function clusterWith(count: number) {
+    const fixture = await ownCluster({ ...ONE_NODE, environment: { MAX_DATA_BYTES: '1MiB' } });
+    const client = await fixture.connect();
+    const written = Array.from({ length: count }, (_, index) => keyOf(index));
+    await Promise.all(written.map((key) => client.put(key, valueOf(key))));
+    return { ...fixture, client };
+  }
+
+  test('an undo that is killed after it has compacted its own source loses nothing', async () => {
+    const { client, directory, environment, relevo } = await clusterWith(keys);
+    const { revision } = await client.delete({ prefix: 'app/' });
+    const line = `undo --prefix app/ --rev ${revision} --yes --batch 1`;
+    const killed = spawnRelevo(line.split(' '), { directory, environment });
+    const { child } = killed;
+    while (child.exitCode === null && (await client.describeRevisions([])).oldest < revision)
+      await pause(1);
+    child.kill('SIGKILL');
+    expect(await killed).toMatchObject({ status: null });
+
+    const { err } = await relevo(...line.split(' '));
+    expect(err).toContain('the history no longer has');
+    const resume = `${/undo --resume .*/.exec(err)?.[0]} --yes --batch 10`;
+    await outputOf(relevo(...resume.split(' ')));
+    const { pairs } = await client.range({ prefix: 'app/' });
+    expect(pairs.filter(({ key, value }) => value.equals(valueOf(String(key))))).toHaveLength(keys);
+  });
+
+  test('doctor reports that a heavy writer has shortened the history', async () => {
+    const { client, relevo } = await clusterWith(keys / 2);
+    for (let written = 0; written < 200;) {
+      try {
+        await client.put('busy', 'v'.repeat(5_000));
+        written += 1;
+      } catch (error) {
+        // The writer can fill so small a store before the leader compacts it.
+        if (!hasCode(error, 'no-space')) throw error;
+        await pause(10);
+      }
+    }
+    expect((await relevo('doctor')).out).toMatch(/warn +history: .*heavy writers/);
   });
 });

@@ -1,13 +1,18 @@
-/** Passwords, logins and the rights of etcd's methods, at real processes. */
+/** Users, their logins and their rights, at real processes. */
+import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
+import { request, type IncomingMessage } from 'node:http';
+import { json } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Client, credentials, type MethodDefinition, type ServiceError } from '@grpc/grpc-js';
 import { hashSync } from 'bcryptjs';
 import { AdminService, HashKeysRequest } from '#proto/generated/relevo/v1/admin.js';
 import { ObserverService } from '#proto/generated/relevo/v1/observe.js';
-import { CODE_TRAILER, OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
-import { metadataOf } from '#runtime/rpc/caller.js';
 import { NodeObserver } from '#runtime/rpc/admin/observer.js';
+import { metadataOf } from '#runtime/rpc/caller.js';
+import { CODE_TRAILER, OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
+import { RelevoError } from '#services/client/index.js';
+import type { Cluster } from '#tools/cluster/index.js';
 import {
   afterTest,
   followersOf,
@@ -18,8 +23,118 @@ import {
   until,
   type Fixture,
 } from '../fixture.js';
-import { ADA, auditLogOf, ROOT, WITH_USERS } from './clusters.js';
-import { DASHBOARD_TOKEN } from './ways-in.js';
+import { ADA, auditLogOf, ownClusterWithUsers, READER, ROOT, WITH_USERS } from './clusters.js';
+import { allowedMethods } from './every-method.js';
+import {
+  all,
+  DASHBOARD,
+  DASHBOARD_TOKEN,
+  MAY_NOT,
+  MAY_READ,
+  OTHER,
+  OWN,
+  tried,
+  type Caller,
+} from './ways-in.js';
+
+/** The refusals for this user in the audit log; undefined: those for anonymous callers. */
+function refusedTo(cluster: Cluster, name: string | undefined): string[] {
+  return auditLogOf(cluster)
+    .filter(({ user, outcome, from }) => {
+      return user === name && outcome === 'refused' && from === '127.0.0.1';
+    })
+    .map(({ act, subject }) => `${act} ${subject}`.trim());
+}
+
+/** All other methods refuse a request for what is not the caller's. */
+const FOR_ANYBODY = {
+  // Health checks have no login, and show the alarms.
+  node: ['AuthStatus', 'DescribeAuth', 'DescribeMembers', 'ListAlarms'],
+  proxy: ['AuthStatus', 'DescribeAuth', 'DescribeMembers', 'ListAlarms'],
+};
+const FOR_EVERY_USER = {
+  node: ['DescribeCluster', 'FindRevision', 'LeaseGrant'],
+  proxy: ['DescribeCluster', 'FindRevision', 'LeaseGrant', 'MemberList', 'OpenSession', 'Status'],
+};
+
+const forbidden = { ...MAY_NOT, ...DASHBOARD };
+
+/** The rights of a user are the same on every port and in every protocol. */
+describe('users', () => {
+  test('a refused password for root leaves the users as they were', async () => {
+    const { auth } = await (await ownCluster({ nodes: 1 })).connect();
+    await auth.addUser('root', 'earlier');
+    const before = await auth.status({ secrets: true });
+    await expect(auth.enable('x'.repeat(73))).rejects.toMatchObject({ code: 'password-too-long' });
+    expect(await auth.status({ secrets: true })).toEqual(before);
+  });
+
+  test('a user who may only read a prefix is refused everything else, everywhere', async () => {
+    const { connect, cluster } = await ownClusterWithUsers(WITH_USERS);
+    const callerFor = async (name: string, password: string): Promise<Caller> => {
+      const options = name === '' ? {} : { user: { name, password } };
+      const [proxy, node] = [
+        await connect(undefined, options),
+        await connect(cluster.nodes[1]?.name, options),
+      ];
+      const addresses = {
+        proxy: cluster.endpoints[0] ?? '',
+        node: cluster.nodes[0]?.address ?? '',
+        dashboard: cluster.proxies[0]?.httpPort ?? 0,
+      };
+      return { name, password, token: proxy.token, identity: null, proxy, node, addresses };
+    };
+    const nobody = await callerFor('', '');
+    expect(await tried(MAY_READ, nobody)).toEqual(all(MAY_READ, 'refused'));
+    expect(await tried(forbidden, nobody)).toEqual(all(forbidden, 'refused'));
+    const reader = await callerFor(READER.name, READER.password);
+    expect(await tried(MAY_READ, reader)).toEqual(all(MAY_READ, 'done'));
+    expect(await tried(forbidden, reader)).toEqual(all(forbidden, 'refused'));
+    // A node may write its line after the caller has got the refusal.
+    const count = Object.keys(forbidden).length;
+    await until(
+      'all refusals are in the audit log',
+      () => refusedTo(cluster, READER.name).length >= count,
+    );
+    expect(refusedTo(cluster, READER.name)).toHaveLength(count);
+    expect(refusedTo(cluster, READER.name)).toContain('delete "app/a"');
+    expect(refusedTo(cluster, undefined)).toContain('list files');
+    const root = await callerFor(ROOT.name, ROOT.password);
+    const { lease } = await root.proxy.lease.grant(600);
+    await root.proxy.put(OTHER, '1', { lease });
+    for (const at of ['node', 'proxy'] as const) {
+      const [forAnybody, forUsers] = [
+        FOR_ANYBODY[at],
+        [...FOR_ANYBODY[at], ...FOR_EVERY_USER[at]].sort(),
+      ];
+      expect(await allowedMethods(nobody, at, lease)).toEqual(forAnybody);
+      expect(await allowedMethods(reader, at, lease)).toEqual(forUsers);
+    }
+    expect(await tried(forbidden, root)).toEqual(all(forbidden, 'done'));
+  });
+
+  test('a client follows the changes of its user', async () => {
+    const { connect } = await sharedCluster(WITH_USERS);
+    const root = await connect(undefined, { user: ROOT });
+    await root.auth.addUser('fay', 'pw');
+    await root.auth.grantRole('fay', READER.name);
+    const logIn = (password: string) => connect(undefined, { user: { name: 'fay', password } });
+    const fay = await logIn('pw');
+    await expect(logIn('wrong')).rejects.toBeInstanceOf(RelevoError);
+
+    // After a change of the password, the client can't log in again.
+    await root.auth.setPassword('fay', 'new');
+    await expect(fay.get(OWN)).rejects.toMatchObject({ code: 'login-failed' });
+    // A watcher loses the right at the next change.
+    await root.auth.setPassword('fay', 'pw');
+    await fay.get(OWN);
+    const watch = fay.watch(OWN);
+    await watch.next();
+    await root.auth.revokeRole('fay', READER.name);
+    await root.put(OWN, '3');
+    await expect(watch.next()).rejects.toMatchObject({ code: 'permission-denied' });
+  });
+});
 
 const EXPIRED = 'etcdserver: invalid auth token';
 const FAILED = 'etcdserver: authentication failed, invalid user ID or password';
@@ -92,6 +207,7 @@ function codeAt(
   }).finally(() => client.close());
 }
 
+/** Passwords, logins and the rights of etcd's methods, at real processes. */
 describe('logins', () => {
   beforeEach(async () => {
     shared = await sharedCluster(WITH_USERS);
@@ -182,6 +298,9 @@ describe('logins', () => {
     const asRoot = async () => (await connect(follower, { user: ROOT })).cluster;
     for (let round = 0; round < 20; round++)
       expect(await (await asRoot()).transfer(leader)).toMatchObject({ leader });
+    // If this test fails in between, the member must not stay in the shared cluster.
+    const members = await asRoot();
+    afterTest(() => members.changeMember({ action: 'remove', id: 9 }).catch(() => undefined));
     for (const action of ['add', 'remove'] as const) {
       await (await asRoot()).changeMember({ action, id: 9 });
       await until('it is audited', () =>
@@ -335,5 +454,50 @@ describe('the end of logins', () => {
     });
     await idle.auth.disable();
     expect((await (await connect()).get('a'))?.text).toBe('1');
+  });
+});
+
+const VIEWER = { name: 'viewer', password: 'password of viewer' };
+
+/** An audit line names the user who sent the request, whatever happens while it is on its way. */
+describe('the audit log', () => {
+  test('an action of the dashboard is that of its viewer, and not of the last one who was admitted', async () => {
+    const { cluster, connect } = await sharedCluster(WITH_USERS);
+    const { auth } = await connect(undefined, { user: ROOT });
+    await auth.addUser(VIEWER.name, VIEWER.password);
+    await auth.grantRole(VIEWER.name, 'root');
+    const api = `http://127.0.0.1:${cluster.proxies[0]?.httpPort ?? 0}/api`;
+    const headersOf = async (user: typeof ROOT) => {
+      const { token = '' } = await connect(undefined, { user });
+      return {
+        authorization: token,
+        'x-dashboard-token': DASHBOARD_TOKEN,
+        'content-type': 'application/json',
+      };
+    };
+    const [viewer, root] = [await headersOf(VIEWER), await headersOf(ROOT)];
+    const statusFor = async (headers: Record<string, string>): Promise<number> => {
+      const response = await fetch(`${api}/state`, { headers });
+      await response.text();
+      return response.status;
+    };
+    await until(
+      'the proxy knows of the users',
+      async () => (await statusFor({ ...root, authorization: 'wrong' })) === 401,
+    );
+
+    const action = request(`${api}/action`, {
+      method: 'POST',
+      headers: { ...viewer, expect: '100-continue' },
+    });
+    const answered = once(action, 'response') as Promise<[IncomingMessage]>;
+    await once(action, 'continue');
+    expect(await statusFor(root)).toBe(200);
+    action.end(JSON.stringify({ type: 'delete', key: 'viewed' }));
+    expect(await json((await answered)[0])).toMatchObject({ ok: true });
+
+    const line = () => auditLogOf(cluster).find(({ subject }) => subject === '"viewed"');
+    await until('the line is written', () => line() !== undefined);
+    expect(line()).toMatchObject({ act: 'delete', user: VIEWER.name });
   });
 });

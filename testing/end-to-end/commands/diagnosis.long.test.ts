@@ -1,18 +1,15 @@
-/**
- * Makes the usual mistakes of a first installation, and checks that the messages name them.
- * Each host is a network namespace.
- */
+/** If something is wrong with an installation, the logs, the commands and the doctor say what it is. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { cluster as makeCertificates } from '#runtime/tls/testing/certificates.js';
-import { startService, writeDotEnv, type Environment, type Running } from '../service.js';
 import { ExitCode } from '#services/client/cli/exit-code.js';
-import { spawnRelevo, until } from '../fixture.js';
 import { needs } from '../../jest/needs.js';
+import { relevo, sharedCluster, spawnRelevo, until, type Fixture } from '../fixture.js';
+import { startService, writeDotEnv, type Environment, type Running } from '../service.js';
 
 /** Their addresses are 172.31.0.11 to 172.31.0.16, in this order. */
 const HOSTS = ['ada', 'bob', 'cy', 'proxy', 'client', 'outsider'] as const;
@@ -90,11 +87,11 @@ async function expectLogged(name: string, text: RegExp): Promise<void> {
   expect(logOf(name)).toMatch(text);
 }
 
-const relevo = (host: Host, ...words: string[]) =>
+const relevoOn = (host: Host, ...words: string[]) =>
   spawnRelevo(words, { directory: folder, launcher: on(host) });
 
 async function expectSetToFail(host: Host, flags: string[], cause: RegExp): Promise<void> {
-  const { status, err } = await relevo(host, ...flags, 'set', 'k', 'v');
+  const { status, err } = await relevoOn(host, ...flags, 'set', 'k', 'v');
   expect(err).toMatch(cause);
   expect(status).toBe(ExitCode.unavailable);
 }
@@ -106,7 +103,7 @@ async function startHealthyCluster(): Promise<void> {
   await expectLogged('proxy', /"leader-known"/);
   await until(
     'all nodes are healthy',
-    async () => (await relevo('client', 'cluster')).status === ExitCode.ok,
+    async () => (await relevoOn('client', 'cluster')).status === ExitCode.ok,
   );
 }
 
@@ -173,6 +170,10 @@ const CLIENT_MISTAKES: Mistake[] = [
   },
 ];
 
+/**
+ * Makes the usual mistakes of a first installation, and checks that the messages name them.
+ * Each host is a network namespace.
+ */
 needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five hosts', () => {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'relevo-mistakes-'));
@@ -204,8 +205,8 @@ needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five host
 
       for (const host of ['ada', 'cy'] as const) allowPeers(host);
       await expectLogged('proxy', /"leader-known"/);
-      expect(await relevo('client', 'set', 'k', 'v')).toMatchObject({ status: ExitCode.ok });
-      const doctor = await relevo('client', 'doctor');
+      expect(await relevoOn('client', 'set', 'k', 'v')).toMatchObject({ status: ExitCode.ok });
+      const doctor = await relevoOn('client', 'doctor');
       expect(doctor.out).toContain('ada and cy cannot connect to bob: 172.31.0.12:16787');
       await expectLogged('bob', /ada does not reach 172.31.0.12:16787/);
 
@@ -223,7 +224,7 @@ needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five host
         /vote.json belongs to nobody, but this process runs as root.* sudo chown -R root /;
       await expectLogged('cy', owner);
       // bob may be restarting, so the command would go on waiting until its timeout.
-      const waiting = relevo('client', 'set', 'k', 'v');
+      const waiting = relevoOn('client', 'set', 'k', 'v');
       waiting.child.stderr?.on('data', (data: Buffer) => {
         if (owner.test(data.toString())) waiting.child.kill('SIGKILL');
       });
@@ -276,7 +277,7 @@ needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five host
       'set names the cause, and outlasts a restart of %j',
       async (hosts) => {
         await stop(hosts);
-        const answered = relevo('client', 'set', 'k', 'v');
+        const answered = relevoOn('client', 'set', 'k', 'v');
         const { child } = answered;
         await Promise.race([answered, child.stderr && once(child.stderr, 'data')]);
         for (const host of hosts) start(host, on(host), host === 'proxy' ? PROXY : NODE);
@@ -285,5 +286,152 @@ needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five host
         expect(status).toBe(ExitCode.ok);
       },
     );
+  });
+});
+
+/** `relevo doctor` on a real cluster, with and without problems. */
+describe('relevo doctor', () => {
+  interface Found {
+    readonly grade: string;
+    readonly what: string;
+    readonly seen: string;
+    readonly remedy: string;
+  }
+
+  let fixture: Fixture;
+
+  type Kind = 'node' | 'proxy' | 'client';
+
+  /** Only the settings that a host of each kind has. */
+  function settingsOf(kind: Kind): Record<string, string> {
+    const { cluster } = fixture;
+    const [ada] = cluster.nodes;
+    const nodes = cluster.nodes.map(
+      ({ id, port, peerPort }) => `${id}=127.0.0.1:${port}/${peerPort}`,
+    );
+    const certificates = (path: string) => ({ TLS_DIR: join(cluster.dataDirectory, 'tls', path) });
+    const NODES = nodes.join(',');
+    switch (kind) {
+      case 'node':
+        return {
+          NODE_ID: '6787',
+          NODES,
+          DATA_DIR: ada?.dataDirectory ?? '',
+          ...certificates('nodes/ada'),
+        };
+      case 'proxy':
+        return { NODES, ...certificates('proxies/proxy') };
+      case 'client':
+        return { RELEVO_ENDPOINTS: cluster.endpoints[0] ?? '', ...certificates('nodes/ada') };
+    }
+  }
+
+  /** Runs the doctor as on a host of this kind, with changed settings. The doctor detects the kind itself. */
+  async function doctor(
+    changed: Record<string, string> = {},
+    kind: Kind = 'node',
+  ): Promise<{ status: number | null; found: Found[] }> {
+    const environment = { ...settingsOf(kind), ...changed };
+    const { status, out, err } = await relevo(['doctor', '-o', 'json'], {
+      directory: fixture.directory,
+      environment,
+    });
+    if (out === '') throw new Error(err);
+    return { status, found: JSON.parse(out) as Found[] };
+  }
+
+  const named = (found: readonly Found[], what: string): Found | undefined =>
+    found.find((each) => each.what === what);
+
+  /** A busy host, or one with little free space, gets warnings about what the doctor measures. */
+  function expectAllWell(status: number | null, found: readonly Found[]): void {
+    const problems = found.filter(({ grade }) => grade === 'bad' || grade === 'warn');
+    const isMeasured = ({ grade, what }: Found) =>
+      grade === 'warn' && /^(disk|port|clock) /.test(what);
+    expect(problems.filter((each) => !isMeasured(each))).toEqual([]);
+    expect(status).toBe(problems.length === 0 ? 0 : 1);
+  }
+
+  beforeEach(async () => {
+    fixture = await sharedCluster({ tls: true });
+  });
+
+  test('a healthy cluster has no findings', async () => {
+    const { status, found } = await doctor();
+    expectAllWell(status, found);
+    const looked = found.map(({ what }) => what);
+    for (const what of [
+      'Node.js',
+      'peer certificate',
+      'disk space',
+      'disk latency',
+      'clocks',
+      'health',
+      'releases',
+    ]) {
+      expect(looked).toContain(what);
+    }
+    expect(named(found, 'port for peers of bob')?.seen).toMatch(/connected to/);
+  });
+
+  test.each(['node', 'proxy', 'client'] as const)(
+    'the settings that a %s has are enough, with TLS as well',
+    async (kind) => {
+      const { status, found } = await doctor({}, kind);
+      expectAllWell(status, found);
+      expect(named(found, 'clocks')?.seen).toBe(
+        `ada, bob, cy${kind === 'client' ? ', proxy' : ''} and this host agree`,
+      );
+      const skipped = found.filter(({ grade }) => grade === 'skipped').map(({ what }) => what);
+      expect(skipped).toEqual(kind === 'client' ? ['list of nodes', 'archive'] : []);
+    },
+  );
+
+  test('a warning is enough for an error status', async () => {
+    const { status, found } = await doctor({ PORT: '1' });
+    expect([status, named(found, 'settings')?.grade]).toEqual([1, 'warn']);
+  });
+
+  test('a proxy says what it advertises, and names the setting if it has to guess', async () => {
+    const settings = { PROXY_HOST: '0.0.0.0' };
+    const guessed = await doctor(settings, 'proxy');
+    expect(named(guessed.found, 'advertised addresses')?.seen).toBe(`${hostname()}:2379`);
+    expect(named(guessed.found, 'settings')?.seen).toContain('set PROXY_ENDPOINTS');
+
+    const { status, found } = await doctor({ ...settings, PROXY_ENDPOINTS: 'a,b:1' }, 'proxy');
+    expectAllWell(status, found);
+    expect(named(found, 'advertised addresses')?.seen).toBe('a:2379, b:1');
+  });
+
+  test('each problem is named, with what to do', async () => {
+    const { cluster, directory } = fixture;
+    await cluster.kill('cy');
+    const [ada, bob] = cluster.nodes;
+    const NODES = [
+      `6787=127.0.0.1:${ada?.port}/${ada?.peerPort}`,
+      `6788=127.0.0.1:${bob?.port}/${bob?.peerPort}`,
+      '6789=no-such-host.invalid:1',
+    ].join(',');
+    const { status, found } = await doctor({ NODES, TLS_DIR: directory, CLUSTER_NAME: 'other' });
+    expect(status).toBe(1);
+    expect(named(found, 'name of node 6789')).toMatchObject({
+      grade: 'bad',
+      remedy: expect.stringMatching(/NODES/) as string,
+    });
+    expect(named(found, 'server certificate')?.grade).toBe('bad');
+    for (const { grade, remedy } of found)
+      if (grade === 'warn' || grade === 'bad') expect(remedy).not.toBe('');
+  });
+
+  test('the wrong cluster, a list of other nodes and a node that is gone are told apart', async () => {
+    await fixture.cluster.kill('cy');
+    const { status, found } = await doctor({ CLUSTER_NAME: 'other' });
+    // One more failure would stop writes.
+    expect(status).toBe(6);
+    expect(named(found, 'cluster')).toMatchObject({ grade: 'bad' });
+    expect(named(found, 'port for clients of cy')?.seen).toMatch(/connection refused/);
+    expect(named(found, 'clocks')?.seen).toBe('ada, bob and this host agree');
+    expect(named(found, 'node cy')).toMatchObject({ grade: 'bad', seen: 'unreachable' });
+    expect(named(found, 'health')?.seen).toContain('one more failure stops writes');
   });
 });

@@ -101,15 +101,15 @@ export const CI: Plan = {
 const FULL_SIZE = 'TEST_SIZE=3 TEST_SEED=$SEED';
 const ON_NEWEST_ETCD = `${FULL_SIZE} TEST_BACKEND=etcd ETCD=${NEWEST_ETCD}`;
 
+/** `behaviours.long.test.ts` is in a folder further down, and has the stage `etcd-behaviours`. */
+const WITH_REAL_ETCD = `'testing/etcd/[^/]*.long' 'end-to-end/backends/.*.long'`;
+
 const BESIDE_ETCD = [
   // It compiles the newest etcd and the programs in Go, which later stages use.
   program('etcd-clients', '--load'),
   program('etcd-check', '--nodes 1 --seed $SEED', '--operations 30000 --over --seed $SEED'),
   needing(NEWEST_ETCD, program('etcd-behaviours')),
-  needing(
-    NEWEST_ETCD,
-    jest('newest-etcd', ON_NEWEST_ETCD, 'etcd/etcd.long backends/backends.long'),
-  ),
+  needing(NEWEST_ETCD, jest('newest-etcd', ON_NEWEST_ETCD, WITH_REAL_ETCD)),
   needing(NEWEST_ETCD, jest('newest-etcd-archive', ON_NEWEST_ETCD, 'commands/archive.long')),
   needing(NEWEST_ETCD, program('etcd-tenants', '--mb 200 --watches 2000 --kills 3')),
   program('etcd-applications'),

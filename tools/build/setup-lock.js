@@ -4,24 +4,24 @@ import { join, resolve } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-const FOLDER = 'node_modules/.relevo-setup';
-
 /**
- * Runs `work` while no other process in this folder does. Each process writes a file with its id as the name,
+ * Runs `work` while no other process with this `folder` does. Each process writes a file with its id as the name,
  * and then looks for the files of others. Of two that do so, at least one sees the other, and tries again later.
  * A file of a dead process does not count.
  */
-export async function alone(work) {
-  const own = join(FOLDER, String(process.pid));
-  mkdirSync(FOLDER, { recursive: true });
+export async function alone(work, folder = 'node_modules/.relevo-setup') {
+  const own = join(folder, String(process.pid));
+  mkdirSync(folder, { recursive: true });
   for (let attempt = 0; ; attempt++) {
     writeFileSync(own, '');
-    const other = readdirSync(FOLDER).find((id) => Number(id) !== process.pid && isRunning(id));
+    const other = readdirSync(folder).find(
+      (id) => Number(id) !== process.pid && isRunning(folder, id),
+    );
     if (other === undefined) break;
     rmSync(own);
     if (attempt === 3) {
       console.error(
-        `relevo: waiting for process ${other}, which installs or builds (${resolve(FOLDER, other)}) ...`,
+        `relevo: waiting for process ${other}, which installs or builds (${resolve(folder, other)}) ...`,
       );
     }
     await sleep(100 + Math.random() * 200);
@@ -34,11 +34,11 @@ export async function alone(work) {
 }
 
 /** Removes the file of a dead process, because its id may be used again. */
-function isRunning(id) {
+function isRunning(folder, id) {
   try {
     return process.kill(Number(id), 0);
   } catch {
-    rmSync(join(FOLDER, id), { force: true });
+    rmSync(join(folder, id), { force: true });
     return false;
   }
 }

@@ -35,7 +35,7 @@ const { from, rounds, rate } = new Command('npm run test:long -- upgrade')
 
 const scratch = mkdtempSync(join(tmpdir(), 'relevo-upgrade-'));
 console.log(`after a failure, the data and the logs stay in ${scratch}`);
-const ownPackage = packageFile();
+const ownPackage = await packageFile();
 const older = unpack(from ?? ownPackage, scratch);
 const current = unpack(ownPackage, scratch);
 const newer = from === undefined ? makeSuccessor(current) : current;

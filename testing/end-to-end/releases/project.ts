@@ -1,24 +1,38 @@
-/** The project of a user, which the topics of this folder share. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+/** The project of a user who has installed the package. */
+import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { npm, packageFile } from './package.js';
+import { dirname, join } from 'node:path';
+import { execa, execaSync } from 'execa';
+import { makeOnce, npm, PACKAGE_NAME, packageFile } from './package.js';
 
 /** The time limit of a hook that may pack and install. */
 export const INSTALL_MS_MAX = 600_000;
 
-let project: string | null = null;
+const ARCHIVE_NAME = 'project.tar';
+
+const projects: string[] = [];
 
 afterAll(() => {
-  if (project !== null) rmSync(project, { recursive: true, force: true });
+  for (const project of projects) rmSync(project, { recursive: true, force: true });
 });
 
-/** Returns the folder of a project that has installed the package. */
-export function sharedProject(): string {
-  if (project === null) {
-    project = mkdtempSync(join(tmpdir(), 'relevo-project-'));
+/**
+ * Returns the folder of a new project, which is removed after the tests of the file. The package is installed only
+ * once, and each caller gets a copy that it may change. The copy is outside the repository, so it cannot find the
+ * repository's packages.
+ */
+export async function installedProject(): Promise<string> {
+  const file = await packageFile();
+  const archive = join(dirname(file), ARCHIVE_NAME);
+  const project = mkdtempSync(join(tmpdir(), 'relevo-project-'));
+  projects.push(project);
+  await makeOnce(archive, (folder) => {
     writeFileSync(join(project, 'package.json'), '{ "name": "mine", "private": true }');
-    npm(project, 'install', '--prefer-offline', '--ignore-scripts', packageFile());
-  }
+    // npm records the path of the file, which must also be right in a copy.
+    copyFileSync(file, join(project, PACKAGE_NAME));
+    npm(project, 'install', '--prefer-offline', '--ignore-scripts', `./${PACKAGE_NAME}`);
+    execaSync('tar', ['-cf', join(folder, ARCHIVE_NAME), '-C', project, '.']);
+  });
+  await execa`tar -xf ${archive} -C ${project}`;
   return project;
 }

@@ -10,6 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { hasOpenssl, OpensslFolder } from '#runtime/tls/testing/openssl.js';
 import { packageFile } from '#testing/end-to-end/releases/package.js';
+import { INSTALL_MS_MAX } from '#testing/end-to-end/releases/project.js';
 import { needs } from '#testing/jest/needs.js';
 import { ForwardProxy } from './testing/forward-proxy.js';
 
@@ -51,9 +52,9 @@ const proxy = new ForwardProxy();
 const proxyUrl = await proxy.listen();
 let home: string;
 
-beforeAll(() => {
+beforeAll(async () => {
   home = mkdtempSync(join(tmpdir(), 'relevo-home-'));
-  execFileSync('tar', ['-xzf', packageFile()], { cwd: home });
+  execFileSync('tar', ['-xzf', await packageFile()], { cwd: home });
   mkdirSync(join(home, '.aws'));
   writeFileSync(join(home, 'token'), 'token');
   writeFileSync(
@@ -70,7 +71,7 @@ beforeAll(() => {
     join(home, '.aws/credentials'),
     '[work]\naws_access_key_id=profile\naws_secret_access_key=s\n',
   );
-});
+}, INSTALL_MS_MAX);
 afterAll(() => {
   server.close();
   proxy.close();

@@ -1,7 +1,7 @@
 /** The proxy's side of the dashboard on a real cluster: what it shows, what it does, and which requests it refuses. */
-import { ControlSocket, type Cluster } from '#tools/cluster/index.js';
 import { request } from 'node:http';
 import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.js';
+import { ControlSocket, type Cluster } from '#tools/cluster/index.js';
 import { afterTest, leaderOf, ownCluster, sharedCluster, until } from '../fixture.js';
 
 interface LiveEvent {

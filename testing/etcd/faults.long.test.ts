@@ -1,9 +1,10 @@
-/**
- * Our library at two proxies in front of three members of etcd, with users, under faults.
- * With TEST_SIZE=25, it makes 50,000 writes.
- */
+/** Proxies in front of an etcd with users, while processes die, connections break or logins take long. */
+import { once } from 'node:events';
+import * as http2 from 'node:http2';
+import type { AddressInfo } from 'node:net';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
+import { METHODS } from '#core/api/methods.js';
 import { RelevoError, type Relevo } from '#services/client/index.js';
 import { Random } from '#simulator/cluster/random.js';
 import { fill, type User } from '../attacker/checks/contents.js';
@@ -17,12 +18,14 @@ import {
   openRelay,
   ownEtcd,
   proxyBefore,
+  ROOT,
   spawnProxy,
 } from '../end-to-end/etcd-fixture.js';
 import { afterTest, until } from '../end-to-end/fixture.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
 import { SEED } from '../jest/seed.js';
 import { sized } from '../jest/size.js';
+import { Connection } from './connection.js';
 import { leaderAmong, metricsAt } from './metrics.js';
 
 const WRITERS = 40;
@@ -126,6 +129,10 @@ class Writes {
   }
 }
 
+/**
+ * Our library at two proxies in front of three members of etcd, with users, under faults.
+ * With TEST_SIZE=25, it makes 50,000 writes.
+ */
 describe('the library under faults', () =>
   needsEtcd(`in front of etcd ${ETCD_VERSION}`, () => {
     test(
@@ -238,4 +245,68 @@ describe('the library under faults', () =>
       },
       TEST_MS_MAX,
     );
+  }));
+
+/** This is longer than the timeout of a poll, and than the time after which writes count as stalled. */
+const LOGIN_MS = 2_500;
+const CLIENT = { name: 'client', password: 'secret' };
+
+/**
+ * Passes all calls on to a member, and each login late, after adding it to `logins`.
+ * A real bcrypt cost would keep the processor busy.
+ */
+async function delayLogins(member: string, logins: string[]): Promise<string> {
+  const onward = http2.connect(`http://${member}`).on('error', () => undefined);
+  const server = http2.createServer().on('stream', (stream, headers) => {
+    const isLogin = headers[':path'] === METHODS.Authenticate.path;
+    const call = onward.request(headers).on('error', () => stream.destroy());
+    stream.on('error', () => call.destroy());
+    if (isLogin) {
+      const chunks: Buffer[] = [];
+      stream.on('data', (chunk: Buffer) => chunks.push(chunk));
+      stream.on('end', () => {
+        logins.push(chunks.join(''));
+        setTimeout(() => call.end(Buffer.concat(chunks)), LOGIN_MS);
+      });
+    } else stream.pipe(call);
+    let trailers = {};
+    call.on('trailers', (received: object) => (trailers = received));
+    call.on('response', (response) => {
+      if (stream.destroyed) return;
+      const endStream = 'grpc-status' in response;
+      stream.respond(response, { endStream, waitForTrailers: !endStream });
+      if (!endStream) call.pipe(stream).on('wantTrailers', () => stream.sendTrailers(trailers));
+    });
+  });
+  afterTest(() => onward.destroy());
+  afterTest(() => server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+/** A proxy in front of an etcd whose logins take long, as with a high bcrypt cost or on a busy host. */
+describe('slow logins', () =>
+  needsEtcd('in front of etcd', () => {
+    test('the proxy and its clients log in, and no login is repeated', async () => {
+      const etcd = await ownEtcd();
+      const direct = await Connection.open(etcd.addresses[0] ?? '');
+      afterTest(() => direct.close());
+      for (const user of [ROOT, CLIENT]) {
+        await direct.call('UserAdd', { ...user, options: {} });
+        await direct.call('UserGrantRole', { user: user.name, role: 'root' });
+      }
+      await direct.call('AuthEnable', {});
+      const logins: string[] = [];
+      const relays = etcd.addresses.map((member) => delayLogins(member, logins));
+      const { endpoint } = await proxyBefore({ addresses: await Promise.all(relays) });
+      const client = await Connection.open(endpoint);
+      afterTest(() => client.close());
+
+      const { token } = (await client.call('Authenticate', CLIENT)) as { token: string };
+      await client.call('Put', { key: Buffer.from('k') }, token);
+      const countOf = ({ name }: typeof ROOT) => logins.filter((one) => one.includes(name)).length;
+      expect(countOf(CLIENT)).toBe(1);
+      // The proxy logs in at most once at each member.
+      expect(countOf(ROOT)).toBeLessThanOrEqual(etcd.addresses.length);
+    });
   }));

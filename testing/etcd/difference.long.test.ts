@@ -1,7 +1,7 @@
 /** The comparison itself: equal systems have no differences, and a mutant is found and cut down. */
-import { seeds } from '../jest/seed.js';
 import { needsEtcd, ownEtcd } from '../end-to-end/etcd-fixture.js';
 import { afterTest } from '../end-to-end/fixture.js';
+import { seeds } from '../jest/seed.js';
 import { compare, shrink, type Difference } from './difference.js';
 import type { Program } from './program.js';
 import { randomProgram } from './random-program.js';

@@ -6,7 +6,14 @@
 import { tmpdir } from 'node:os';
 import { Metadata, status } from '@grpc/grpc-js';
 import { METHODS, type MethodName } from '#core/api/methods.js';
-import { NO_BYTES, emptyRequest, RequestKind } from '#core/envelope/frames.js';
+import { emptyRequest, NO_BYTES, RequestKind } from '#core/envelope/frames.js';
+import { loadProxyConfig } from '#runtime/config/index.js';
+import { notConnectedError } from '#services/proxy/process/over-etcd/failures.js';
+import { recordKey } from '#services/proxy/process/over-etcd/reserved-keys.js';
+import { WriteSessions, WriteTarget } from '#services/proxy/process/over-etcd/write-sessions.js';
+import { startProxy } from '#services/proxy/process/start.js';
+import { choosePort } from '#tools/cluster/ports.js';
+import { EtcdConnection } from '../../bench/etcd/etcd-connection.js';
 import {
   AuthClient,
   DeleteRangeRequest,
@@ -20,13 +27,6 @@ import {
   TxnResponse,
   type RangeStreamResponse,
 } from '../../generated/etcd/rpc.js';
-import { loadProxyConfig } from '#runtime/config/index.js';
-import { notConnectedError } from '#services/proxy/process/over-etcd/failures.js';
-import { recordKey } from '#services/proxy/process/over-etcd/reserved-keys.js';
-import { WriteSessions, WriteTarget } from '#services/proxy/process/over-etcd/write-sessions.js';
-import { startProxy } from '#services/proxy/process/start.js';
-import { EtcdConnection } from '../../bench/etcd/etcd-connection.js';
-import { choosePort } from '#tools/cluster/ports.js';
 import { afterTest, emptyCluster, ownCluster, until } from '../fixture.js';
 import { openClient } from './calls.js';
 
@@ -98,6 +98,7 @@ describe('a write whose answer is lost', () => {
 
   let opened = 0;
   beforeEach(async () => {
+    copies.length = 0;
     direct = await connectTo((await emptyCluster({ nodes: 1 })).endpoint);
     sessions = new WriteSessions(() => undefined);
     opened = await sessions.open(ask);
@@ -109,7 +110,7 @@ describe('a write whose answer is lost', () => {
     const before = await state();
     expect(copies).not.toEqual([]);
     // Those with an expired lease are refused.
-    await Promise.allSettled(copies.splice(0).map((copy) => call('Txn', copy)));
+    await Promise.allSettled(copies.map((copy) => call('Txn', copy)));
     expect(await state()).toEqual(before);
   });
 

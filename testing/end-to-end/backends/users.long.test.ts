@@ -9,6 +9,7 @@ const APP = { name: 'app', password: 'a password' };
 const AS_ROOT = `--user=${ROOT.name}:${ROOT.password}`;
 const AS_APP = `--user=${APP.name}:${APP.password}`;
 
+/** The tests share these users, so each one takes back the users, roles and rights that it adds. */
 async function addUsers({ connect }: Backend): Promise<void> {
   const { auth } = await connect();
   await auth.addRole('app');
@@ -65,6 +66,7 @@ describe('users', () =>
       const { connect, relevo } = await sharedBackend(addUsers);
       const { auth } = await connect({ user: ROOT });
       await auth.permit('app', 'read', { key: 'motd' });
+      afterTest(() => auth.forbid('app', { key: 'motd' }));
       const { status, err } = await relevo('ls', AS_APP);
       expect(err).toContain(
         'This user may:\n  read and write the keys with the prefix app/\n  read the key motd\n',
@@ -97,7 +99,9 @@ describe('users', () =>
 
     test('an import needs the rights for its keys, and not for those between them', async () => {
       const { connect, relevo, directory } = await sharedBackend(addUsers);
-      await (await connect({ user: ROOT })).auth.permit('app', 'read-write', { prefix: 'z/' });
+      const { auth } = await connect({ user: ROOT });
+      await auth.permit('app', 'read-write', { prefix: 'z/' });
+      afterTest(() => auth.forbid('app', { prefix: 'z/' }));
       const importText = (text: string) => {
         const file = join(directory, 'apart');
         writeFileSync(file, text);
@@ -150,7 +154,9 @@ describe('users', () =>
       const { connect } = await sharedBackend(addUsers);
       const { auth } = await connect({ user: ROOT });
       await auth.addUser('never', null);
+      afterTest(() => auth.removeUser('never'));
       await auth.addUser('no-longer', 'password');
+      afterTest(() => auth.removeUser('no-longer'));
       await auth.setPassword('no-longer', null);
       for (const name of ['never', 'no-longer']) {
         await expect(connect({ user: { name, password: '' } })).rejects.toMatchObject({

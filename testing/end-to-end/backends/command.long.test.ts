@@ -1,10 +1,48 @@
-/** `undo`, and `import` from each kind of file, with real programs as their writers. */
+/** The command `relevo` on both back ends. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { execa } from 'execa';
 import { needsEtcd, onBothBackends, type Backend } from '../etcd-fixture.js';
-import { outputOf } from '../fixture.js';
+import { outputOf, spawnRelevo } from '../fixture.js';
+
+const LINES: readonly (readonly [line: string, status: number, output: RegExp])[] = [
+  ['set cli/a one -o json', 0, /"revision"/],
+  ['set cli/a two --ttl 600s -o json', 0, /"ttl"/],
+  ['incr cli/a', 2, /^$/],
+  ['incr cli/n 5', 0, /^5/],
+  ['get cli/a', 0, /^two/],
+  ['ls cli/', 0, /cli\/a/],
+  ['history cli/a', 0, /one.*two/s],
+  ['expire cli/a 599.5', 0, /^OK/],
+  ['expire cli/missing 5m', 1, /^$/],
+  ['lease grant 600', 0, /^\d+/],
+  ['lease list', 0, /600/],
+  ['del cli/a', 0, /1/],
+  ['get cli/a', 1, /^$/],
+  ['member list', 0, /voter/],
+  ['cluster', 0, /leader/],
+];
+
+/** Lines of the command `relevo`, in order, with their exit statuses and a part of their output. */
+describe('the command', () =>
+  onBothBackends((sharedBackend) => {
+    test('writes, reads and deletes a key, and shows the cluster', async () => {
+      const { relevo } = await sharedBackend();
+      for (const [line, status, output] of LINES) {
+        const answered = await relevo(...line.split(' '));
+        expect([line, answered]).toMatchObject([
+          line,
+          { status, out: expect.stringMatching(output) as string },
+        ]);
+      }
+    });
+
+    test('runs a program under a lock', async () => {
+      const words = ['lock', 'cli/lock', '--', 'echo', 'held'];
+      expect(await outputOf(spawnRelevo(words, await sharedBackend()))).toContain('held');
+    });
+  }));
 
 const ALL_BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
 const PAIRS = [
@@ -29,6 +67,7 @@ async function expectComeback(
   expect(pairs.map(({ key, value }) => ({ key, value }))).toEqual(PAIRS);
 }
 
+/** `undo`, and `import` from each kind of file, with real programs as their writers. */
 describe('undo and import', () =>
   onBothBackends((sharedBackend) => {
     test('undo offers to bring back the keys that a loop has deleted, beside a lock', async () => {

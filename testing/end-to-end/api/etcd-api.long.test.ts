@@ -3,25 +3,31 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
+import { NO_BYTES } from '#core/envelope/frames.js';
+import { decode, encode } from '#core/protobuf/index.js';
+import * as messages from '#proto/generated/messages.js';
+import { ClientConnection } from '#runtime/rpc/envelope/index.js';
 import type { KeyValue } from '../../generated/etcd/kv.js';
 import {
+  DeleteRangeRequest,
   KVClient,
   LeaseClient,
-  RangeRequest,
-  RangeRequest_SortOrder as SortOrder,
   MaintenanceClient,
   PutRequest,
+  RangeRequest,
+  RangeRequest_SortOrder as SortOrder,
+  WatchClient,
+  WatchCreateRequest,
+  WatchCreateRequest_FilterType as Filter,
   type HashKVResponse,
   type LeaseKeepAliveResponse,
   type RangeResponse,
   type RangeStreamResponse,
-  WatchClient,
-  WatchCreateRequest,
-  WatchCreateRequest_FilterType as Filter,
+  type RequestOp,
   type WatchRequest,
   type WatchResponse,
 } from '../../generated/etcd/rpc.js';
-import { emptyCluster, type Fixture } from '../fixture.js';
+import { afterTest, emptyCluster, until, type Fixture } from '../fixture.js';
 import { call, openClient, postTo } from './calls.js';
 
 const VALUE = 'x'.repeat(500_000);
@@ -302,4 +308,175 @@ describe("etcd's API", () => {
     const version = await fetch(`http://${endpoint}/version`);
     expect(await version.json()).toMatchObject({ etcdserver: '3.7.4' });
   });
+});
+
+/**
+ * Watches of etcd's API, for revisions that the nodes send in several messages.
+ * No further write follows such a revision.
+ */
+describe('a revision in several messages', () => {
+  let endpoint: string;
+
+  /** Opens these watches on one stream. Returns a function that waits for the next response. */
+  async function watch(
+    ...wanted: Partial<WatchCreateRequest>[]
+  ): Promise<() => Promise<WatchResponse>> {
+    const stream = openClient(WatchClient, endpoint)
+      .watch()
+      .on('error', () => undefined);
+    afterTest(() => stream.cancel());
+    const responses = stream[Symbol.asyncIterator]();
+    const next = async (): Promise<WatchResponse> =>
+      (await responses.next()).value as WatchResponse;
+    for (const fields of wanted) {
+      const value = { ...WatchCreateRequest.decode(NO_BYTES), ...fields };
+      stream.write({ requestUnion: { $case: 'createRequest', value } });
+      expect(await next()).toMatchObject({ created: true, canceled: false });
+    }
+    return next;
+  }
+
+  const put = (key: string, valueBytes: number): RequestOp => {
+    const value = {
+      ...PutRequest.decode(NO_BYTES),
+      key: Buffer.from(key),
+      value: Buffer.alloc(valueBytes),
+    };
+    return { request: { $case: 'requestPut', value } };
+  };
+
+  const remove = (keys: Partial<DeleteRangeRequest>): RequestOp => {
+    const value = { ...DeleteRangeRequest.decode(NO_BYTES), ...keys };
+    return { request: { $case: 'requestDeleteRange', value } };
+  };
+
+  /** Makes one revision. */
+  function write(...success: RequestOp[]): Promise<unknown> {
+    const client = openClient(KVClient, endpoint);
+    return call((done) => client.txn({ compare: [], success, failure: [] }, done));
+  }
+
+  const prefix = (name: string) => ({
+    key: Buffer.from(`${name}/`),
+    rangeEnd: Buffer.from(`${name}0`),
+  });
+  const changedKeys = ({ events }: WatchResponse): string[] =>
+    events.map(({ kv }) => String(kv?.key));
+
+  beforeEach(async () => {
+    ({ endpoint } = await emptyCluster({ nodes: 1 }));
+  });
+
+  test('a watch of the first, a middle or the last key gets one whole response, also with `fragment`', async () => {
+    const keys = ['one/a', 'one/b', 'one/c'];
+    const next = await watch(
+      ...[false, true].flatMap((fragment) =>
+        keys.map((key) => ({ key: Buffer.from(key), fragment })),
+      ),
+    );
+    await write(...keys.map((key) => put(key, 200_000)));
+    const responses = await Promise.all([...keys, ...keys].map(next));
+    responses.sort((a, b) => Number(a.watchId) - Number(b.watchId));
+    expect(responses.map(changedKeys)).toEqual([...keys, ...keys].map((key) => [key]));
+    expect(responses.filter(({ fragment }) => fragment)).toEqual([]);
+  });
+
+  test('so does a watch whose filter leaves out the rest of the revision', async () => {
+    await write(put('filter/a', 1));
+    const next = await watch({ ...prefix('filter'), filters: [Filter.NOPUT], fragment: true });
+    await write(
+      remove({ key: Buffer.from('filter/a') }),
+      put('filter/b', 200_000),
+      put('filter/c', 200_000),
+    );
+    const response = await next();
+    expect([changedKeys(response), response.fragment]).toEqual([['filter/a'], false]);
+  });
+
+  // etcd's Go client drops the responses of other watches that come between two fragments.
+  test('the fragments of one watch follow each other, and each fits into a message', async () => {
+    const keys = Array.from({ length: 9 }, (_, at) => `large/${at + 10}`);
+    for (const key of keys) await write(put(key, 500_000));
+    const wanted = { ...prefix('large'), prevKv: true, fragment: true };
+    const next = await watch(wanted, wanted);
+    await write(remove(prefix('large')));
+    const whole: string[][] = [];
+    while (whole.length < 2) {
+      const fragments = [await next()];
+      while (fragments.at(-1)?.fragment === true) fragments.push(await next());
+      expect(new Set(fragments.map(({ watchId }) => watchId)).size).toBe(1);
+      whole.push(fragments.flatMap(changedKeys));
+    }
+    expect(whole).toEqual([keys, keys]);
+  });
+});
+
+const WATCHES = 9_000;
+/** Only every n-th key is changed. */
+const STEP = 450;
+
+/** More watches than a connection may have unanswered requests (8,192): they begin, and move, in turns. */
+describe('many watches', () => {
+  test("1,000 watches of etcd's API get a value of a megabyte", async () => {
+    const { endpoint } = await emptyCluster({ nodes: 1 });
+    const connection = new ClientConnection(endpoint);
+    const [key, value] = [Buffer.from('large'), Buffer.alloc(1_000_000, 'v')];
+    let [created, events] = [0, 0];
+    const stream = connection.open('/etcdserverpb.Watch/Watch', {
+      received: (message) => {
+        const response = decode(messages.WatchResponse, message);
+        if (response.created) created += 1;
+        events += response.events.length;
+      },
+      ended: () => undefined,
+    });
+    try {
+      const request = encode(messages.WatchRequest, { createRequest: { key } });
+      for (let count = 0; count < 1_000; count++) stream.write(request, null);
+      await until('all watches are created', () => created === 1_000);
+      await connection.call('/etcdserverpb.KV/Put', encode(messages.PutRequest, { key, value }));
+      await until('each watch has the value', () => events >= 1_000, 60_000);
+    } finally {
+      connection.destroy('the test is over');
+    }
+    expect(events).toBe(1_000);
+  });
+
+  test('all watches go on when the node that serves them restarts', async () => {
+    const { cluster, connect } = await emptyCluster({ nodes: 1 });
+    const client = await connect();
+    const seen = new Map<string, string[]>();
+    let begun = 0;
+    const follow = async (key: string): Promise<void> => {
+      const changes: string[] = [];
+      seen.set(key, changes);
+      const watch = client.watch(key);
+      await watch.next();
+      begun += 1;
+      for await (const message of watch) {
+        for (const change of message.changes) {
+          changes.push(change.kind === 'put' ? change.pair.text : 'deleted');
+        }
+      }
+    };
+    const ended = Promise.all(Array.from({ length: WATCHES }, (_, at) => follow(`key/${at}`)));
+    ended.catch(() => undefined);
+    await until('all watches have begun', () => begun === WATCHES, 60_000);
+
+    const changed = Array.from({ length: WATCHES / STEP }, (_, at) => `key/${at * STEP}`);
+    const put = (value: string) => Promise.all(changed.map((key) => client.put(key, value)));
+    const all = (...values: string[]) => changed.map((key) => [key, values]);
+    const shown = () => changed.map((key) => [key, seen.get(key)]);
+    const arrived = (count: number) => () =>
+      changed.every((key) => (seen.get(key)?.length ?? 0) >= count);
+    await put('1');
+    await until('each watch has its change', arrived(1), 60_000);
+    await cluster.kill('ada');
+    await cluster.start('ada');
+    await cluster.waitUntilReady();
+    await put('2');
+    await until('each watch has its second change', arrived(2), 60_000);
+
+    expect(shown()).toEqual(all('1', '2'));
+  }, 240_000);
 });

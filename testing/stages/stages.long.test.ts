@@ -27,6 +27,20 @@ test('CI runs each Jest file of the repository once', async () => {
   expect(inCi.sort()).toEqual(repositoryFiles().filter((file) => /\.test\.tsx?$/.test(file)));
 });
 
+test('each filter for Jest in the stages selects a file', async () => {
+  // The filters stand before the first option.
+  const filters = [...commandsOf(CI), ...commandsOf(FULL_RUN)].flatMap(
+    (command) => /npm test -s --((?: [^\s-]\S*)*)/.exec(command)?.[1]?.match(/\S+/g) ?? [],
+  );
+  expect(filters).not.toEqual([]);
+  const unused: string[] = [];
+  for (const filter of new Set(filters)) {
+    const files = await filesOf(`npm test -s -- ${filter} --json --outputFile=none`);
+    if (files.length === 0) unused.push(filter);
+  }
+  expect(unused).toEqual([]);
+});
+
 test('the stages run every program and every case of faults, and no others', () => {
   expect(namesAfter('test:long --')).toEqual(new Set(PROGRAMS.map(({ name }) => name)));
   expect(namesAfter('test:long -- faults')).toEqual(new Set(Object.keys(CASES)));

@@ -3,7 +3,7 @@
 
 const { isPure, isNotPure } = require('./tools/build/pure-files.cjs');
 
-const TEST = '\\.(test|topic)\\.ts$|^testing/|/testing/';
+const TEST = '\\.test\\.ts$|^testing/|/testing/';
 const MAIN = '(^|/)main\\.ts$';
 /** The commands of the simulator, and its use of the real codecs. */
 const SIMULATOR_IO = `^(?=simulator/)${isNotPure}`;

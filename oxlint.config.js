@@ -45,7 +45,7 @@ const TEST = `CallExpression:matches(${[
 const ASSERTION =
   'CallExpression:matches([callee.name=/^(expect|assert)/], [callee.object.name=/^(expect|assert)$/], [callee.property.name="assert"])';
 
-// oxlint's own rules for these see neither a `*.topic.ts` file nor `posixTest`.
+// oxlint's own rules for these do not see `posixTest`.
 const BANNED_IN_TESTS = [
   ...BANNED_EVERYWHERE,
   banned(`${TEST}:not(:has(${ASSERTION}))`, 'This test has no assertion.'),
@@ -206,7 +206,7 @@ export default defineConfig({
   overrides: [
     { files: ['**/*.{ts,tsx}'], rules: { ...STRICT, ...OURS } },
     {
-      files: ['**/*.{test,topic}.ts'],
+      files: ['**/*.test.ts'],
       rules: {
         // A `describe` may hold all tests of a file, and a test is easier to read in one piece.
         'max-lines-per-function': 'off',
@@ -214,19 +214,6 @@ export default defineConfig({
         // A test may show that the compiler rejects something.
         'typescript/ban-ts-comment': ['error', { 'ts-expect-error': 'allow-with-description' }],
         'jest/valid-expect': 'error',
-      },
-    },
-    {
-      files: ['**/*.topic.ts'],
-      rules: {
-        'eslint-js/no-restricted-syntax': [
-          'error',
-          ...BANNED_IN_TESTS,
-          banned(
-            'Program > ExpressionStatement > CallExpression[callee.name=/^(before|after)(All|Each)$/]',
-            'The topics of a suite share one Jest file, so this hook would run for all of them. Put it in a describe.',
-          ),
-        ],
       },
     },
     {

@@ -28,12 +28,10 @@ const MISTAKES = [
   ['services/client/cli/print.ts', "process.stdout.write('');", 'no-restricted-syntax'],
   ['core/empty.test.ts', "test('nothing', () => { Number(); });", 'no assertion'],
   ['core/posix.test.ts', "posixTest('nothing', () => { Number(); });", 'no assertion'],
-  ['testing/empty.topic.ts', "test('nothing', () => { Number(); });", 'no assertion'],
   ['core/each.test.ts', "test.each([1])('nothing', () => { Number(); });", 'no assertion'],
-  ['testing/only.topic.ts', "test.only('one', () => { expect(1).toBe(1); });", 'must run'],
+  ['testing/only.test.ts', "test.only('one', () => { expect(1).toBe(1); });", 'must run'],
   ['core/seed.test.ts', 'fc.sample(fc.nat(), { seed: 1 });', 'TEST_SEED'],
   ['core/seeds.test.ts', 'for (let seed = 1; ; seed++) expect(seed).toBe(1);', 'TEST_SEED'],
-  ['testing/hook.topic.ts', 'beforeAll(() => undefined);', 'no-restricted-syntax'],
 ] as const;
 
 let report: string[];

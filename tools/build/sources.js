@@ -38,7 +38,7 @@ export function filesIn(folder) {
 export function sources() {
   return folders
     .flatMap(filesIn)
-    .filter((name) => name.endsWith('.ts') && !/\.(test|topic|d)\.ts$/.test(name))
+    .filter((name) => name.endsWith('.ts') && !/\.(test|d)\.ts$/.test(name))
     .filter((name) => !name.startsWith('testing/generated/'))
     .sort();
 }

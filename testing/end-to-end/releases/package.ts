@@ -43,7 +43,7 @@ export async function packageFile(): Promise<string> {
   const sources = ignore()
     .add(readFileSync(join(REPOSITORY, '.dockerignore'), 'utf8'))
     .filter(repositoryFiles())
-    .filter((file) => !/\.(test|topic)\.ts$/.test(file));
+    .filter((file) => !file.endsWith('.test.ts'));
   const hash = createHash('sha256');
   for (const file of sources.filter((each) => !each.startsWith('testing/')))
     hash.update(file).update(readFileSync(join(REPOSITORY, file)));

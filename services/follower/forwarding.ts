@@ -10,14 +10,14 @@ import type { NodeId } from '#core/raft/index.js';
 import { effectiveTimeoutMs, type Reply, type Request } from '#core/envelope/frames.js';
 import { forwarderOf, type ConnectionId, type Network } from '#services/node/ports.js';
 import type { ReplicaConfig } from '#services/node/replica-config.js';
-import type { Origin, Replies } from '#services/node/requests/replies.js';
+import type { WriteSource, Replies } from '#services/node/requests/replies.js';
 import { check, checkEqual } from '#core/invariants/checks.js';
 
 type ForwardingConfig = Pick<ReplicaConfig, 'name' | 'seed' | 'readTimeoutMs'>;
 
 interface ForwardedRequest {
   /** The connection and the request id to which the reply goes. */
-  readonly origin: Origin;
+  readonly source: WriteSource;
   /** The leader that got the request. Replies from other nodes are ignored. */
   readonly to: NodeId;
   readonly expiresAt: number;
@@ -49,29 +49,29 @@ export class Forwarding {
   }
 
   /** Sends the request to the leader. If that is not possible, it answers `not-done` at once and returns false. */
-  forward(origin: Origin, request: Request, leader: NodeId | null, now: number): boolean {
+  forward(source: WriteSource, request: Request, leader: NodeId | null, now: number): boolean {
     const { name, readTimeoutMs } = this.#config;
     if (leader === null) {
       const message = 'an election is in progress; send it again in a moment.';
-      this.#replies.notDone(origin, 'no-leader', message);
+      this.#replies.notDone(source, 'no-leader', message);
       return false;
     }
     // A request is forwarded only once. Otherwise it could circle between nodes that disagree about the leader.
-    if (forwarderOf(origin.connection) !== null) {
+    if (forwarderOf(source.connection) !== null) {
       const message = `${name} is no longer the leader; node ${leader} is.`;
-      this.#replies.notDone(origin, 'not-leader', message, leader);
+      this.#replies.notDone(source, 'not-leader', message, leader);
       return false;
     }
     if (!this.#network.send(leader, { type: 'forward-request', id: this.#nextId, request })) {
       const message = `${name} cannot reach the leader, node ${leader}; send it again, or to that node.`;
-      this.#replies.notDone(origin, 'no-leader', message);
+      this.#replies.notDone(source, 'no-leader', message);
       return false;
     }
     // An early `unknown` would free the request's place in the fair queue while the leader still works on it. A client
     // with a shorter timeout has a timer of its own.
     const waitMs = Math.max(effectiveTimeoutMs(request, readTimeoutMs), ABANDONED_REQUEST_MS);
     const expiresAt = now + waitMs;
-    this.#pending.set(this.#nextId++, { origin, to: leader, expiresAt });
+    this.#pending.set(this.#nextId++, { source, to: leader, expiresAt });
     return true;
   }
 
@@ -80,7 +80,7 @@ export class Forwarding {
     const request = this.#pending.get(id);
     if (request?.to !== from) return;
     this.#pending.delete(id);
-    this.#replies.forwarded(request.origin, reply);
+    this.#replies.forwarded(request.source, reply);
   }
 
   /** Answers the requests that have timed out with the outcome `unknown`. */
@@ -96,8 +96,8 @@ export class Forwarding {
 
   /** Drops the requests of a closed connection. The leader may still execute those requests. */
   forget(connection: ConnectionId): void {
-    for (const [id, { origin }] of this.#pending) {
-      if (origin.connection === connection) this.#pending.delete(id);
+    for (const [id, { source }] of this.#pending) {
+      if (source.connection === connection) this.#pending.delete(id);
     }
   }
 
@@ -110,12 +110,12 @@ export class Forwarding {
     for (const [id, request] of this.#pending) {
       if (!isAffected(request)) continue;
       this.#pending.delete(id);
-      this.#replies.unknown(request.origin, reason);
+      this.#replies.unknown(request.source, reason);
     }
   }
 
-  listRequests(): Origin[] {
-    return Array.from(this.#pending.values(), ({ origin }) => origin);
+  listRequests(): WriteSource[] {
+    return Array.from(this.#pending.values(), ({ source }) => source);
   }
 
   checkInvariants(leader: NodeId | null): void {

@@ -24,12 +24,12 @@ import {
 import { auditWrite } from '#services/node/auth/audit.js';
 import type { Ports } from '#services/node/ports.js';
 import type { ReplicaConfig } from '#services/node/replica-config.js';
-import type { Origin, Replies } from '#services/node/requests/replies.js';
+import type { WriteSource, Replies } from '#services/node/requests/replies.js';
 import type { Proposals } from './proposals.js';
 import type { Transfers } from './transfers.js';
 
 export interface WaitingChange {
-  readonly origin: Origin;
+  readonly source: WriteSource;
   readonly write: Write & { readonly operation: MemberChange };
   /** The address of the client, for the audit log. */
   readonly address: string | undefined;
@@ -80,7 +80,7 @@ export class MemberChanges {
     for (const waiting of writes.memberChanges) {
       if (now >= waiting.expiresAt) {
         const message = 'an earlier change took too long; try again.';
-        requests.replies.notDone(waiting.origin, 'timeout', message);
+        requests.replies.notDone(waiting.source, 'timeout', message);
       } else if (!caughtUp || this.#isBusy() || !this.#tryFinish(waiting, now)) return;
       writes.memberChanges.delete(waiting);
     }
@@ -101,12 +101,12 @@ export class MemberChanges {
   /** Answers the request, or proposes its entry. Returns false if the request must wait. */
   #tryFinish(waiting: WaitingChange, now: number): boolean {
     const { config, ports, raft, applier, requests, transfers } = this.#dependencies;
-    const { origin, write, address } = waiting;
+    const { source, write, address } = waiting;
     const answer = applier.store.answerUnlessNew(write);
     if (answer !== null) {
       const refusal = answer.kind === 'refused' ? answer : null;
       auditWrite(ports, write, address, refusal, /* isRepeat */ true);
-      requests.replies.applied(origin, write, answer);
+      requests.replies.applied(source, write, answer);
       return true;
     }
     if (this.#awaitsFirstReplies(waiting, now)) return false;
@@ -140,14 +140,14 @@ export class MemberChanges {
     });
   }
 
-  #propose({ origin, write, address }: WaitingChange, decision: MemberChange | Refused): void {
+  #propose({ source, write, address }: WaitingChange, decision: MemberChange | Refused): void {
     const { raft, stepRaft } = this.#dependencies;
     const { proposals } = this.#dependencies.writes;
     const operation =
       decision.kind === 'refused'
         ? { ...write.operation, refusal: { code: decision.code, message: decision.message } }
         : decision;
-    proposals.add({ ...write, operation }, origin, address);
+    proposals.add({ ...write, operation }, source, address);
     const change = toRaftChange(operation);
     const [body] = proposals.queued;
     if (change === null || body?.kind !== 'command') return;

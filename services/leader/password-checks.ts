@@ -20,7 +20,7 @@ import { loginRecord } from '#services/node/auth/audit.js';
 import type { ConnectionId, PasswordResult, Ports } from '#services/node/ports.js';
 import type { ReplicaConfig } from '#services/node/replica-config.js';
 import { validateRequest, wrongKindRefusal } from '#services/node/requests/validation.js';
-import type { Origin, Replies } from '#services/node/requests/replies.js';
+import type { WriteSource, Replies } from '#services/node/requests/replies.js';
 import { check, checkEqual } from '#core/invariants/checks.js';
 import type { Proposal, Proposals } from './proposals.js';
 
@@ -38,7 +38,7 @@ type PasswordTask = { readonly user: string; readonly password: string } & (
 );
 
 type PasswordRequest = PasswordTask & {
-  readonly origin: Origin;
+  readonly source: WriteSource;
   readonly address: string;
   readonly certificate: string | undefined;
   readonly expiresAt: number;
@@ -85,20 +85,20 @@ export class PasswordChecks {
   }
 
   /** Handles a request of the kind `login`. The leader must have applied the entries of earlier terms. */
-  logIn(origin: Origin, request: Request, auth: Auth, now: number): void {
+  logIn(source: WriteSource, request: Request, auth: Auth, now: number): void {
     const { config, replies } = this.#dependencies;
     const login = validateRequest(request, config.limits);
-    if (login.kind !== 'login') replies.refused(origin, wrongKindRefusal(login));
-    else if (!auth.enabled) replies.refused(origin, authDisabled());
+    if (login.kind !== 'login') replies.refused(source, wrongKindRefusal(login));
+    else if (!auth.enabled) replies.refused(source, authDisabled());
     else if (login.user === '')
-      this.#refuseLogin(origin, '', request.caller?.address, loginFailed());
-    else this.#enqueue(origin, request, login, auth, now);
+      this.#refuseLogin(source, '', request.caller?.address, loginFailed());
+    else this.#enqueue(source, request, login, auth, now);
   }
 
   /** Starts to hash the password of a write. `finishJob` returns the write when the hash is ready. */
-  hash(origin: Origin, request: Request, password: string, auth: Auth, now: number): void {
+  hash(source: WriteSource, request: Request, password: string, auth: Auth, now: number): void {
     const task = { kind: 'hash', user: HASH_JOB_USER, password, write: request } as const;
-    this.#enqueue(origin, request, task, auth, now);
+    this.#enqueue(source, request, task, auth, now);
   }
 
   /** Returns the hash of the password in this write, or undefined if the hash is not computed yet. */
@@ -124,7 +124,7 @@ export class PasswordChecks {
   /** Rejects the request of a finished job, proposes its login, or returns its write. */
   #continueRequest(job: RunningJob, result: PasswordResult): HashedWrite | null {
     const { pending } = job;
-    const { origin, user, address } = pending;
+    const { source, user, address } = pending;
 
     if (job.isAnswered) {
       // The client gets no second answer, but the audit log must still show a wrong guess.
@@ -134,12 +134,12 @@ export class PasswordChecks {
 
     if (result.failure !== null) {
       const message = `the thread for passwords has failed (${result.failure}); send it again.`;
-      this.#dependencies.replies.notDone(origin, 'overloaded', message);
+      this.#dependencies.replies.notDone(source, 'overloaded', message);
       return null;
     }
 
     if (result.verifier === null) {
-      this.#refuseLogin(origin, user, address, loginFailed());
+      this.#refuseLogin(source, user, address, loginFailed());
       return null;
     }
 
@@ -149,7 +149,7 @@ export class PasswordChecks {
     }
 
     this.#verifiers.set(pending.write, result.verifier);
-    return { connection: origin.connection, request: pending.write };
+    return { connection: source.connection, request: pending.write };
   }
 
   /** Answers a login whose entry is applied, with the token or a refusal. */
@@ -171,11 +171,11 @@ export class PasswordChecks {
     if (now >= this.#timeoutCheckAt) {
       this.#timeoutCheckAt = Infinity;
       const { replies } = this.#dependencies;
-      const cancelled = this.#queue.take(({ origin }) => replies.open.isCancelled(origin));
-      for (const { origin } of cancelled) replies.cancelled(origin);
-      for (const { origin } of this.#queue.take(({ expiresAt }) => expiresAt <= now)) {
+      const cancelled = this.#queue.take(({ source }) => replies.open.isCancelled(source));
+      for (const { source } of cancelled) replies.cancelled(source);
+      for (const { source } of this.#queue.take(({ expiresAt }) => expiresAt <= now)) {
         const message = 'too many passwords were to be checked before this one; send it again.';
-        replies.notDone(origin, 'timeout', message);
+        replies.notDone(source, 'timeout', message);
       }
     }
     this.#schedule(auth, now);
@@ -183,37 +183,43 @@ export class PasswordChecks {
 
   /** Drops the waiting requests of a closed connection. */
   forget(connection: ConnectionId): void {
-    if (this.#queue.size > 0) this.#queue.take(({ origin }) => origin.connection === connection);
+    if (this.#queue.size > 0) this.#queue.take(({ source }) => source.connection === connection);
   }
 
   /** Gives up all requests, and returns them. The caller must answer them; none of them was carried out. */
-  takeAll(): Origin[] {
+  takeAll(): WriteSource[] {
     const running = [...this.#running.values()].filter(({ isAnswered }) => !isAnswered);
     for (const job of running) job.isAnswered = true;
     this.#deadline = Infinity;
     const all = [...running.map(({ pending }) => pending), ...this.#queue.take(() => true)];
-    return all.map(({ origin }) => origin);
+    return all.map(({ source }) => source);
   }
 
-  #enqueue(origin: Origin, request: Request, task: PasswordTask, auth: Auth, now: number): void {
+  #enqueue(
+    source: WriteSource,
+    request: Request,
+    task: PasswordTask,
+    auth: Auth,
+    now: number,
+  ): void {
     const { ports, replies, config } = this.#dependencies;
     if (ports.passwords === undefined) {
       const message =
         'this node is simulated, and has no passwords; continue without authentication.';
-      replies.refused(origin, { code: 'invalid', message });
+      replies.refused(source, { code: 'invalid', message });
       return;
     }
 
     const { address = '', certificate } = request.caller ?? {};
     const expiresAt = now + effectiveTimeoutMs(request, config.readTimeoutMs);
-    const rejected = this.#queue.add({ ...task, origin, address, certificate, expiresAt });
+    const rejected = this.#queue.add({ ...task, source, address, certificate, expiresAt });
     if (rejected !== null) {
       const message = 'too many passwords wait for their check; send it again in a moment.';
-      replies.notDone(rejected.origin, 'overloaded', message);
+      replies.notDone(rejected.source, 'overloaded', message);
     }
 
     // A full queue rejects either this request or an older request. In the first case there is no new job to start.
-    if (rejected?.origin !== origin) this.#schedule(auth, now);
+    if (rejected?.source !== source) this.#schedule(auth, now);
   }
 
   /** Starts the jobs that may run now, and sets the deadline for the requests that still wait. */
@@ -242,33 +248,38 @@ export class PasswordChecks {
     }
   }
 
-  #proposeLogin({ origin, user, address }: PasswordRequest, authRevision: number): void {
+  #proposeLogin({ source, user, address }: PasswordRequest, authRevision: number): void {
     const { passwords, digest } = this.#dependencies.ports;
     if (passwords === undefined) throw new Error('a password was checked without a port for it.');
     const token = passwords.newToken();
     const login = { kind: 'login', user, digest: digest(token), checkedAt: authRevision } as const;
     this.#tokens.set(login, token);
-    this.#dependencies.proposals.add(login, origin, address);
+    this.#dependencies.proposals.add(login, source, address);
   }
 
-  #refuseLogin(origin: Origin, user: string, address: string | undefined, refused: Refused): void {
+  #refuseLogin(
+    source: WriteSource,
+    user: string,
+    address: string | undefined,
+    refused: Refused,
+  ): void {
     this.#audit(user, address, refused);
-    this.#dependencies.replies.events.onFailedWrite('refused', origin, refused.code);
-    this.#dependencies.replies.refused(origin, refused);
+    this.#dependencies.replies.events.onFailedWrite('refused', source, refused.code);
+    this.#dependencies.replies.refused(source, refused);
   }
 
   #audit(user: string, address: string | undefined, refused: Refused | null): void {
     this.#dependencies.ports.audit?.(loginRecord(user, address || undefined, refused));
   }
 
-  listWaiting(): Origin[] {
-    return this.#queue.list().map(({ origin }) => origin);
+  listWaiting(): WriteSource[] {
+    return this.#queue.list().map(({ source }) => source);
   }
 
   /** Returns the unanswered requests whose jobs run. */
-  listRunning(): Origin[] {
+  listRunning(): WriteSource[] {
     const jobs = [...this.#running.values()].filter(({ isAnswered }) => !isAnswered);
-    return jobs.map(({ pending }) => pending.origin);
+    return jobs.map(({ pending }) => pending.source);
   }
 
   checkInvariants(now: number): void {

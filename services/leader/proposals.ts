@@ -13,11 +13,11 @@ import type { EntryBody } from '#core/raft/index.js';
 import { auditUnknown } from '#services/node/auth/audit.js';
 import type { Ports } from '#services/node/ports.js';
 import type { ReplicaCounters } from '#services/node/replica-counters.js';
-import type { Origin, Replies } from '#services/node/requests/replies.js';
+import type { WriteSource, Replies } from '#services/node/requests/replies.js';
 import { check, checkEqual, sumOf } from '#core/invariants/checks.js';
 
 /** The proposal of a client. It keeps the command, so that the leader need not decode its own entry. */
-export interface Proposal extends Origin {
+export interface Proposal extends WriteSource {
   readonly command: Command;
   /** The address of the client, if the audit log needs it. */
   readonly address: string | undefined;
@@ -71,14 +71,14 @@ export class Proposals {
   }
 
   /** Queues the command of a client. If the command cannot be encoded, the request is refused. */
-  add(command: Command, origin: Origin, address?: string): void {
+  add(command: Command, source: WriteSource, address?: string): void {
     const body = this.#encode(command);
     if (!('kind' in body)) {
-      this.#replies.refused(origin, body);
+      this.#replies.refused(source, body);
       return;
     }
-    // A copy with `...origin` would have its own hidden class in V8, which slows down property access.
-    const { connection, id, session, sequence } = origin;
+    // A copy with `...source` would have its own hidden class in V8, which slows down property access.
+    const { connection, id, session, sequence } = source;
     const bytes = body.text.length + PROPOSAL_OVERHEAD_BYTES;
     this.#bytes += bytes;
     this.#queuedProposals.push({ connection, id, session, sequence, command, address, bytes });
@@ -109,8 +109,8 @@ export class Proposals {
   }
 
   /** Whether a write with the same request id is proposed, and not applied yet. */
-  hasAttempt({ session, sequence }: Origin): boolean {
-    const isSame = (other: Origin | null): boolean =>
+  hasAttempt({ session, sequence }: WriteSource): boolean {
+    const isSame = (other: WriteSource | null): boolean =>
       other?.session === session && other.sequence === sequence;
     return session !== 0 && (this.#queuedProposals.some(isSame) || this.#inLog.some(isSame));
   }

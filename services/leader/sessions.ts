@@ -7,7 +7,7 @@ import { sessionEnded, type RequestUser } from '#core/kv/index.js';
 import { RequestKind, type Request } from '#core/envelope/frames.js';
 import type { Ports } from '#services/node/ports.js';
 import { CLIENT_BOUNDS, type ReplicaConfig } from '#services/node/replica-config.js';
-import type { Origin, Replies } from '#services/node/requests/replies.js';
+import type { WriteSource, Replies } from '#services/node/requests/replies.js';
 import type { RequestContext } from '#services/node/requests/request-context.js';
 import type { Proposals } from './proposals.js';
 import {
@@ -36,7 +36,7 @@ export class Sessions {
    * unknown, but this new leader has not applied all entries of earlier terms yet (`caughtUp`).
    */
   handle(
-    origin: Origin,
+    source: WriteSource,
     request: Request,
     user: RequestUser,
     context: RequestContext,
@@ -45,17 +45,17 @@ export class Sessions {
     const { ports, replies, proposals } = this.#dependencies;
     const { session, kind } = request;
     if (kind === RequestKind.openSession) {
-      this.#open(origin, request, user, context);
+      this.#open(source, request, user, context);
       return true;
     }
     const refusal = checkSessionAccess(request, user, context.store, ports);
-    if (refusal !== null) replies.refused(origin, refusal);
+    if (refusal !== null) replies.refused(source, refusal);
     else if (kind === RequestKind.closeSession) {
-      proposals.add({ kind: 'close-session', session }, origin);
+      proposals.add({ kind: 'close-session', session }, source);
     } else if (context.store.sessionOf(session) !== undefined) {
       this.renew(session, context, now);
-      replies.done(origin);
-    } else if (context.caughtUp) replies.refused(origin, sessionEnded());
+      replies.done(source);
+    } else if (context.caughtUp) replies.refused(source, sessionEnded());
     else return false;
     return true;
   }
@@ -65,26 +65,26 @@ export class Sessions {
     duties?.sessions.renew(session, this.#dependencies.config.leader.sessionTimeoutMs, now);
   }
 
-  #open(origin: Origin, request: Request, user: RequestUser, context: RequestContext): void {
+  #open(source: WriteSource, request: Request, user: RequestUser, context: RequestContext): void {
     const { ports, replies, proposals } = this.#dependencies;
     const refused = checkLogin(request, user, context.store);
     if (refused !== null) {
       const address = request.caller?.address;
       const refusal = refused.code;
       ports.audit?.({ act: 'open-session', subject: '', user: undefined, address, refusal });
-      replies.refused(origin, refused);
+      replies.refused(source, refused);
       return;
     }
     const owner = identifyOwner(request, user);
     // Proxies are exempt from the limits, because all their etcd clients depend on the proxy's one session.
     const limitMessage = request.inProxySession === true ? null : this.#checkLimits(owner, context);
     if (limitMessage === null) {
-      proposals.add(createOpenCommand(owner, context.store, ports), origin);
+      proposals.add(createOpenCommand(owner, context.store, ports), source);
       return;
     }
-    replies.events.onFailedWrite('refused', origin, 'too-many-sessions');
+    replies.events.onFailedWrite('refused', source, 'too-many-sessions');
     const message = `${limitMessage}; close some, or wait until idle ones end.`;
-    replies.notDone(origin, 'too-many-sessions', message);
+    replies.notDone(source, 'too-many-sessions', message);
   }
 
   /** Returns a message if another session of this owner would exceed a limit, and otherwise null. */

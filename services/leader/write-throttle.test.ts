@@ -5,15 +5,15 @@ function newThrottle(bytesPerSecond: number) {
   const throttle = new WriteThrottle();
   throttle.setRate('snapshot', bytesPerSecond);
   const add = (id: number, bytes: number, now = 0, expiresAt = Infinity): void => {
-    const origin = { connection: 1, id, session: 0, sequence: 0 };
+    const source = { connection: 1, id, session: 0, sequence: 0 };
     const request = emptyRequest(id, RequestKind.write);
-    throttle.add({ origin, request, bytes, expiresAt }, now);
+    throttle.add({ source, request, bytes, expiresAt }, now);
   };
   /** Returns `id@time` for each write. */
   const drain = (): string[] =>
     Array.from({ length: throttle.size }, () => {
       const now = throttle.nextTurnAt;
-      return `${throttle.take(now, false)?.origin.id ?? 'none'}@${now}`;
+      return `${throttle.take(now, false)?.source.id ?? 'none'}@${now}`;
     });
   return { throttle, add, drain };
 }
@@ -30,7 +30,7 @@ test('a keep-alive passes the writes, the rate and a full window', () => {
   const { throttle, add } = newThrottle(1_000);
   add(1, 1_000);
   add(2, 0);
-  expect(throttle.take(0, true)).toMatchObject({ origin: { id: 2 } });
+  expect(throttle.take(0, true)).toMatchObject({ source: { id: 2 } });
   expect(throttle.take(5_000, true)).toBeNull();
 });
 
@@ -48,7 +48,7 @@ test('the queue keeps what it has earned when a write times out, so that the nex
   const { throttle, add, drain } = newThrottle(1_000);
   add(1, 1_000, 0, 700);
   add(2, 1_000, 600, 1_300);
-  expect(throttle.takeExpired(700)).toMatchObject([{ origin: { id: 1 } }]);
+  expect(throttle.takeExpired(700)).toMatchObject([{ source: { id: 1 } }]);
   expect(drain()).toEqual(['2@1000']);
 });
 

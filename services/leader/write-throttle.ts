@@ -6,14 +6,14 @@
  * the bytes per second while a snapshot or a follower is behind. Writes leave first in, first out.
  */
 import type { Request } from '#core/envelope/frames.js';
-import type { Origin } from '#services/node/requests/replies.js';
+import type { WriteSource } from '#services/node/requests/replies.js';
 import { check, checkEqual } from '#core/invariants/checks.js';
 
 /** The background work that may limit the rate: this node's snapshot, and a follower that catches up. */
 type Cause = 'snapshot' | 'follower';
 
 export interface WaitingWrite {
-  readonly origin: Origin;
+  readonly source: WriteSource;
   readonly request: Request;
   /**
    * The size that counts against the rate. It is 0 for a request that only waits until a new leader has caught up, such
@@ -150,8 +150,8 @@ export class WriteThrottle {
     if (this.size === 0) this.#timeoutCheckAt = Infinity;
   }
 
-  listRequests(): Origin[] {
-    return [...this.#passing, ...this.#writes].map(({ origin }) => origin);
+  listRequests(): WriteSource[] {
+    return [...this.#passing, ...this.#writes].map(({ source }) => source);
   }
 
   checkInvariants(now: number): void {

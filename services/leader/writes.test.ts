@@ -95,7 +95,7 @@ test('a write that waits for a new leader to catch up does not keep that leader 
   put(1);
   const resumed: number[] = [];
   const resume = (caughtUp: boolean, now: number): void =>
-    writes.resume({ ...context, caughtUp }, now, ({ origin }) => resumed.push(origin.id));
+    writes.resume({ ...context, caughtUp }, now, ({ source }) => resumed.push(source.id));
   resume(false, 1_000);
   expect(resumed).toEqual([]);
   expect(writes.deadline).toBeGreaterThan(1_000);
@@ -114,8 +114,8 @@ describe('before a `Modify`, the leader proposes the expiry of its key', () => {
   ) {
     const { writes, context } = newLeader({ ...PORTS, wallClockMs: () => WRITTEN_MS + afterMs });
     context.store.apply(1, WITH_TTL);
-    const origin = { connection: CLIENT, id: 1, session: 0, sequence: 0 };
-    writes.accept(origin, { ...emptyRequest(1, 0), ...request }, { ...context, caughtUp }, 0);
+    const source = { connection: CLIENT, id: 1, session: 0, sequence: 0 };
+    writes.accept(source, { ...emptyRequest(1, 0), ...request }, { ...context, caughtUp }, 0);
     return writes.proposals.queued.map(
       (body) => body.kind === 'command' && decodeCommand(body.text),
     );

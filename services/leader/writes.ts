@@ -41,7 +41,7 @@ import {
 import type { ReplicaCounters } from '#services/node/replica-counters.js';
 import { detachRequest } from '#services/node/requests/open-requests.js';
 import { validateRequest, wrongKindRefusal } from '#services/node/requests/validation.js';
-import type { Origin, Replies } from '#services/node/requests/replies.js';
+import type { WriteSource, Replies } from '#services/node/requests/replies.js';
 import type { RequestContext } from '#services/node/requests/request-context.js';
 import { check, checkEqual } from '#core/invariants/checks.js';
 import type { LeaderDuties } from './duties.js';
@@ -126,37 +126,37 @@ export class Writes {
   }
 
   /** Handles a write, a login, or a request about a session. This node must be the leader. */
-  accept(origin: Origin, request: Request, context: RequestContext, now: number): void {
+  accept(source: WriteSource, request: Request, context: RequestContext, now: number): void {
     if (!context.caughtUp && dependsOnLogins(request, context))
-      this.#postpone(origin, request, now);
-    else if (request.kind === RequestKind.write) this.#acceptWrite(origin, request, context, now);
-    else this.#acceptLoginOrSession(origin, request, context, now);
+      this.#postpone(source, request, now);
+    else if (request.kind === RequestKind.write) this.#acceptWrite(source, request, context, now);
+    else this.#acceptLoginOrSession(source, request, context, now);
   }
 
-  #acceptWrite(origin: Origin, request: Request, context: RequestContext, now: number): void {
+  #acceptWrite(source: WriteSource, request: Request, context: RequestContext, now: number): void {
     const operation = validateRequest(request, this.#limits);
-    if (isOrdinaryWrite(operation)) this.#propose(origin, request, operation, context, now);
-    else this.#acceptSpecialWrite(origin, request, operation, context, now);
+    if (isOrdinaryWrite(operation)) this.#propose(source, request, operation, context, now);
+    else this.#acceptSpecialWrite(source, request, operation, context, now);
   }
 
   #propose(
-    origin: Origin,
+    source: WriteSource,
     request: Request,
     operation: WriteOperation,
     context: RequestContext,
     now: number,
   ): void {
-    const write = this.#admit(origin, request, operation, context, now);
+    const write = this.#admit(source, request, operation, context, now);
     if (write === null) return;
 
     if (this.#mustWait(request, context)) {
       this.#counters.writesThrottled += 1;
-      this.#postpone(origin, request, now);
+      this.#postpone(source, request, now);
       return;
     }
 
     this.#expireKeyFirst(write, context);
-    this.proposals.add(write, origin, request.caller?.address);
+    this.proposals.add(write, source, request.caller?.address);
   }
 
   /**
@@ -208,17 +208,17 @@ export class Writes {
   /** Rejects the queued proposals, because Raft did not append them. `leader` is the node to try instead. */
   onProposalsRefused(leader: NodeId | null): void {
     const message = `${this.#config.name} is transferring the leadership; send it again.`;
-    for (const origin of this.proposals.takeQueued()) {
+    for (const source of this.proposals.takeQueued()) {
       this.#counters.proposalsFailed++;
-      this.#replies.notDone(origin, 'not-leader', message, leader ?? 0);
+      this.#replies.notDone(source, 'not-leader', message, leader ?? 0);
     }
   }
 
   /** Answers the waiting clients when this node steps down, so that they retry at the next leader. */
   onLeadershipLost(): void {
     const message = `${this.#config.name} is no longer the leader; send it again.`;
-    for (const origin of this.#takeUnproposed())
-      this.#replies.notDone(origin, 'not-leader', message);
+    for (const source of this.#takeUnproposed())
+      this.#replies.notDone(source, 'not-leader', message);
 
     // The outcome of the proposed writes is unknown, because other entries may take their indexes.
     this.proposals.abandonInLog('this node lost the leadership meanwhile.');
@@ -226,16 +226,16 @@ export class Writes {
 
   /** Drops the waiting requests of a closed connection. Its proposals and running password jobs continue. */
   forget(connection: ConnectionId): void {
-    this.throttle.takeIf(({ origin }) => origin.connection === connection);
+    this.throttle.takeIf(({ source }) => source.connection === connection);
     for (const change of this.memberChanges)
-      if (change.origin.connection === connection) this.memberChanges.delete(change);
+      if (change.source.connection === connection) this.memberChanges.delete(change);
     this.passwords.forget(connection);
   }
 
   /** Answers all waiting clients when this node can no longer write. `reason` is their error message. */
   abandonAll(reason: string): void {
-    for (const origin of [...this.#takeUnproposed(), ...this.proposals.takeQueued()]) {
-      this.#replies.notDone(origin, 'stopping', reason);
+    for (const source of [...this.#takeUnproposed(), ...this.proposals.takeQueued()]) {
+      this.#replies.notDone(source, 'stopping', reason);
     }
     this.proposals.abandonInLog(reason);
   }
@@ -263,16 +263,16 @@ export class Writes {
         return;
       }
 
-      const { connection, id } = write.origin;
+      const { connection, id } = write.source;
       unitsLeft -= UNITS_PER_RESUMED_REQUEST + this.#replies.open.unitsOf(connection, id);
       this.#giveTurn(write, handle);
     }
   }
 
   #rejectExpired(now: number): void {
-    for (const { origin } of this.throttle.takeExpired(now)) {
+    for (const { source } of this.throttle.takeExpired(now)) {
       const message = `${this.#config.name} slows writes down until its background work has caught up, and this request has timed out; write less, or use larger hosts.`;
-      this.#replies.notDone(origin, 'overloaded', message);
+      this.#replies.notDone(source, 'overloaded', message);
     }
   }
 
@@ -288,7 +288,7 @@ export class Writes {
   }
 
   #acceptLoginOrSession(
-    origin: Origin,
+    source: WriteSource,
     request: Request,
     context: RequestContext,
     now: number,
@@ -296,39 +296,39 @@ export class Writes {
     const { auth } = context.store;
     switch (request.kind) {
       case RequestKind.login:
-        this.passwords.logIn(origin, request, auth, now);
+        this.passwords.logIn(source, request, auth, now);
         return;
       case RequestKind.openSession:
       case RequestKind.closeSession:
       case RequestKind.keepAlive: {
         const user = identifyUser(request.caller ?? ANONYMOUS, auth, this.#ports);
-        const isHandled = this.#sessions.handle(origin, request, user, context, now);
-        if (!isHandled) this.#postpone(origin, request, now);
+        const isHandled = this.#sessions.handle(source, request, user, context, now);
+        if (!isHandled) this.#postpone(source, request, now);
         return;
       }
       default: {
         const message = `request kind ${request.kind} is not known here; is the client newer than this node?`;
-        this.#replies.refused(origin, { code: 'unimplemented', message });
+        this.#replies.refused(source, { code: 'unimplemented', message });
       }
     }
   }
 
   /** New passwords and changes of members have queues of their own. Anything else here is not a valid write. */
   #acceptSpecialWrite(
-    origin: Origin,
+    source: WriteSource,
     request: Request,
     operation: AnyOperation | Refused,
     context: RequestContext,
     now: number,
   ): void {
     if (operation.kind === 'new-password')
-      this.#setPassword(origin, request, operation, context, now);
+      this.#setPassword(source, request, operation, context, now);
     else if (operation.kind === 'change-member')
-      this.#changeMember(origin, request, operation, context, now);
+      this.#changeMember(source, request, operation, context, now);
     else {
       const refusal = wrongKindRefusal(operation);
-      this.#replies.events.onFailedWrite('refused', origin, refusal.code);
-      this.#replies.refused(origin, refusal);
+      this.#replies.events.onFailedWrite('refused', source, refusal.code);
+      this.#replies.refused(source, refusal);
     }
   }
 
@@ -339,43 +339,43 @@ export class Writes {
    *    the hash, and the write is proposed.
    */
   #setPassword(
-    origin: Origin,
+    source: WriteSource,
     request: Request,
     { change, password }: Extract<AnyOperation, { kind: 'new-password' }>,
     context: RequestContext,
     now: number,
   ): void {
     if (password === null) {
-      this.#propose(origin, request, change, context, now);
+      this.#propose(source, request, change, context, now);
       return;
     }
 
     const { store } = context;
     const hash = this.passwords.verifierOf(request);
     const operation = { ...change, verifier: hash ?? change.verifier };
-    const write = this.#admit(origin, request, operation, context, now);
+    const write = this.#admit(source, request, operation, context, now);
     if (write === null) return;
 
     // The permissions are always checked early: the write may wait minutes for its hash, and block the session of a
     // proxy meanwhile.
     const refusal = store.authorizeWrite(write);
-    if (refusal !== null) this.#deny(origin, request, write, refusal);
-    else if (hash !== undefined) this.proposals.add(write, origin, request.caller?.address);
-    else this.passwords.hash(origin, detachRequest(request), password, store.auth, now);
+    if (refusal !== null) this.#deny(source, request, write, refusal);
+    else if (hash !== undefined) this.proposals.add(write, source, request.caller?.address);
+    else this.passwords.hash(source, detachRequest(request), password, store.auth, now);
   }
 
   #changeMember(
-    origin: Origin,
+    source: WriteSource,
     request: Request,
     operation: WaitingChange['write']['operation'],
     context: RequestContext,
     now: number,
   ): void {
-    const write = this.#admit(origin, request, operation, context, now);
+    const write = this.#admit(source, request, operation, context, now);
     if (write === null) return;
 
     this.memberChanges.add({
-      origin,
+      source,
       write: { ...write, operation },
       address: request.caller?.address,
       arrivedAt: now,
@@ -388,7 +388,7 @@ export class Writes {
    * command, or null if this method has answered the request with a refusal.
    */
   #admit(
-    origin: Origin,
+    source: WriteSource,
     request: Request,
     operation: WriteOperation,
     context: RequestContext,
@@ -397,7 +397,7 @@ export class Writes {
     const { session, sequence, caller = ANONYMOUS } = request;
     if (session !== NO_SESSION && sequence === 0) {
       const message = 'a write in a session needs a sequence number from 1 on (envelope.proto).';
-      this.#replies.refused(origin, { code: 'malformed', message });
+      this.#replies.refused(source, { code: 'malformed', message });
       return null;
     }
 
@@ -408,15 +408,15 @@ export class Writes {
     const sessionRefusal =
       session === NO_SESSION ? null : checkSessionAccess(request, user, store, this.#ports);
     if (sessionRefusal !== null) {
-      this.#deny(origin, request, write, sessionRefusal);
+      this.#deny(source, request, write, sessionRefusal);
       return null;
     }
     this.#sessions.renew(session, context, now);
 
     const refusal =
-      checkLongRead(write, store) ?? this.#checkPermissionsEarly(origin, write, context);
+      checkLongRead(write, store) ?? this.#checkPermissionsEarly(source, write, context);
     if (refusal !== null) {
-      this.#deny(origin, request, write, refusal);
+      this.#deny(source, request, write, refusal);
       return null;
     }
     return write;
@@ -431,7 +431,7 @@ export class Writes {
    * 4. The first attempt is applied.
    */
   #checkPermissionsEarly(
-    origin: Origin,
+    source: WriteSource,
     write: Write,
     { store, unapplied }: RequestContext,
   ): Refused | null {
@@ -439,14 +439,14 @@ export class Writes {
 
     // A busy leader always has unapplied entries, and callers without a login must not fill its log.
     const lacksLogin = store.auth.enabled && !isLoggedIn(write.user);
-    if (lacksLogin && !this.proposals.hasAttempt(origin)) return store.authorizeWrite(write);
+    if (lacksLogin && !this.proposals.hasAttempt(source)) return store.authorizeWrite(write);
 
     return null;
   }
 
-  #deny(origin: Origin, { caller }: Request, write: Write, refusal: Refused): void {
+  #deny(source: WriteSource, { caller }: Request, write: Write, refusal: Refused): void {
     auditWrite(this.#ports, write, caller?.address, refusal);
-    this.#replies.refused(origin, refusal);
+    this.#replies.refused(source, refusal);
   }
 
   #mustWait(request: Request, context: RequestContext): boolean {
@@ -465,29 +465,29 @@ export class Writes {
     return bytes >= (store.quota - store.memory) * WINDOW_FRACTION_OF_FREE_QUOTA;
   }
 
-  #postpone(origin: Origin, request: Request, now: number): void {
+  #postpone(source: WriteSource, request: Request, now: number): void {
     const { kind, payload } = request;
     // The end of a session must not overtake its writes.
     const keepsOrder = kind === RequestKind.write || kind === RequestKind.closeSession;
     const bytes = keepsOrder ? payload.length + PROPOSAL_OVERHEAD_BYTES : 0;
     const expiresAt = now + effectiveTimeoutMs(request, this.#config.readTimeoutMs);
-    this.throttle.add({ origin, request: detachRequest(request), bytes, expiresAt }, now);
+    this.throttle.add({ source, request: detachRequest(request), bytes, expiresAt }, now);
   }
 
-  #takeUnproposed(): Origin[] {
+  #takeUnproposed(): WriteSource[] {
     const waiting = [...this.throttle.takeIf(() => true), ...this.memberChanges];
     this.memberChanges.clear();
-    return [...waiting.map(({ origin }) => origin), ...this.passwords.takeAll()];
+    return [...waiting.map(({ source }) => source), ...this.passwords.takeAll()];
   }
 
   /** Returns the requests that are dropped if their connection closes. */
-  listWaiting(): Origin[] {
-    const changes = Array.from(this.memberChanges, ({ origin }) => origin);
+  listWaiting(): WriteSource[] {
+    const changes = Array.from(this.memberChanges, ({ source }) => source);
     return [...this.throttle.listRequests(), ...changes, ...this.passwords.listWaiting()];
   }
 
   /** Returns the requests that continue if their connection closes. */
-  listRunning(): Origin[] {
+  listRunning(): WriteSource[] {
     return [...this.proposals.listRequests(), ...this.passwords.listRunning()];
   }
 

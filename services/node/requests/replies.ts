@@ -65,7 +65,7 @@ const SLOW_READER_FACTOR = 4;
 export const NEW_WATCH_UNITS = 50;
 
 /** The source of a write. The session and the sequence number are 0 if the write has no session. */
-export interface Origin extends Requester {
+export interface WriteSource extends Requester {
   readonly session: number;
   readonly sequence: number;
 }
@@ -245,7 +245,7 @@ export class Replies {
   }
 
   /** Answers a write that may or may not take effect, and logs the write. `reason` is the start of the message. */
-  unknown(to: Origin, reason: string): void {
+  unknown(to: WriteSource, reason: string): void {
     const code = 'leader-changed';
     const message = `${reason.replace(/\.$/, '')}; the write may have happened: a retry with the same session and sequence is applied at most once.`;
     this.events.onFailedWrite('unknown', to, code);

@@ -406,11 +406,11 @@ test('what the leader applies is what its entry says, whatever numbers a client 
     }
   }
   const bodies = bench.handler.writes.proposals.queued;
-  const origins = bench.handler.writes.proposals.takeQueued();
+  const sources = bench.handler.writes.proposals.takeQueued();
   expect(bodies).toHaveLength(id - 6);
   for (const [at, body] of bodies.entries()) {
     if (body.kind !== 'command') throw new Error(`a ${body.kind} was proposed`);
-    const { command } = origins[at] ?? {};
+    const { command } = sources[at] ?? {};
     const own = new Store();
     const others = new Store();
     for (const store of [own, others]) store.apply(1, '"open-session":{}');

@@ -20,7 +20,7 @@ import type { Requester } from './open-requests.js';
 import { type ReplicaConfig, CLIENT_BOUNDS } from '../replica-config.js';
 import type { ReplicaCounters } from '../replica-counters.js';
 import type { Sender } from './backlog.js';
-import { type Origin, Replies } from './replies.js';
+import { type WriteSource, Replies } from './replies.js';
 import type { RequestContext } from './request-context.js';
 import { SessionLimit } from './session-limit.js';
 
@@ -127,8 +127,8 @@ export class RequestHandler {
 
   /** Handles the requests that have waited in the leader's throttle, and whose turn has come. */
   resumePostponed(context: RequestContext, now: number): void {
-    this.writes.resume(context, now, ({ origin, request }) =>
-      this.handle(origin.connection, request, context, now),
+    this.writes.resume(context, now, ({ source, request }) =>
+      this.handle(source.connection, request, context, now),
     );
   }
 
@@ -206,26 +206,26 @@ export class RequestHandler {
     } else this.#serve({ connection, id, session, sequence }, request, context, now);
   }
 
-  #serve(origin: Origin, request: Request, context: RequestContext, now: number): void {
-    const { connection } = origin;
+  #serve(source: WriteSource, request: Request, context: RequestContext, now: number): void {
+    const { connection } = source;
     const { kind } = request;
     const rejection = this.#checkAvailability(kind === RequestKind.staleRead, context);
     if (rejection !== null) {
-      this.replies.notDone(origin, rejection.code, rejection.message);
+      this.replies.notDone(source, rejection.code, rejection.message);
     } else if (kind === RequestKind.read || kind === RequestKind.staleRead) {
       this.reads.read(connection, request, kind === RequestKind.read, context, now);
     } else if (kind === RequestKind.watch) {
       this.reads.watch(connection, request, context, now);
     } else if (kind === RequestKind.ping) {
       const evidence = request.takesEvidence === true ? context.giveLeaderEvidence() : undefined;
-      if (context.leader !== null) this.replies.done(origin, evidence);
-      else this.replies.notDone(origin, 'no-leader', `${this.#name} knows no leader.`);
+      if (context.leader !== null) this.replies.done(source, evidence);
+      else this.replies.notDone(source, 'no-leader', `${this.#name} knows no leader.`);
     } else if (context.role !== 'leader') {
-      if (this.forwarding.forward(origin, request, context.leader, now)) this.#counters.forwarded++;
+      if (this.forwarding.forward(source, request, context.leader, now)) this.#counters.forwarded++;
     } else if (kind === RequestKind.leaderRead) {
       this.reads.leaderRead(connection, request, now);
     } else {
-      this.writes.accept(origin, request, context, now);
+      this.writes.accept(source, request, context, now);
     }
   }
 

@@ -1,5 +1,5 @@
 /**
- * Makes client writes wait while background work is behind, like the write stalls of RocksDB. The throttle is the only
+ * Makes client writes wait while background work is behind, like the write stalls of RocksDB. The throttle is the last
  * place where a write waits before the leader proposes it. docs/decisions.md#memory-budget has the reasons.
  *
  * Two things hold a write back. The *window* limits the bytes that are proposed and not applied yet. The *rate* limits

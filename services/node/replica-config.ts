@@ -69,7 +69,7 @@ export interface ReplicaConfig {
   readonly limits: RequestLimits;
   /** Default: `CLIENT_BOUNDS`. */
   readonly bounds?: ClientBounds;
-  /** How long a read may wait if its request sets no timeout, in ms. */
+  /** How long a read, or a write that is not proposed yet, may wait if its request sets no timeout, in ms. */
   readonly readTimeoutMs: number;
   /** The number of entries before a snapshot that stay in the log, for followers that are a little behind. */
   readonly trailingEntries: number;

@@ -5,7 +5,7 @@
  * The router drains the queue after every event, for example when a new leader has reported its state. Requests leave
  * in the order of their arrival at the router, so retries go first.
  *
- * QUEUE_TIMEOUT limits the time in the queue. The fair queue in front of the router limits its size.
+ * QUEUE_TIMEOUT limits the wait while there is no leader. The fair queue in front of the router limits its size.
  */
 import { Heap } from '#core/collections/heap.js';
 import { RequestKind } from '#core/envelope/frames.js';

@@ -45,8 +45,7 @@ export class LogWriter {
   #markers: number[];
   #progress: LogProgress;
   /**
-   * True while all appends are delayed until `uncork`, so that all appends of one turn of the event loop go out in one
-   * write.
+   * True while all appends are delayed until `uncork`, so that all appends of one event go out in one write.
    */
   corked = false;
 
@@ -362,6 +361,7 @@ export class LogWriter {
     this.#progress.submitted = lastFitting;
     this.#progress.unsynced = false;
 
+    // Production always syncs. Only a mutant replaces this rule.
     const op = this.#rules.syncsBeforeReporting() ? 'append-sync' : 'append';
     return { op, path: segmentPath(segment.first), size: fileBytes, data };
   }

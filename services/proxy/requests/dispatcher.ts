@@ -227,6 +227,7 @@ export class Dispatcher {
 
   #findRefusal(pending: PendingRequest, mustWait: boolean, now: number): Reply | null {
     const { kind, session } = pending.request;
+    // In production, each request may wait in the queue. An exercise replaces this rule.
     if (mustWait && !this.#rules.mayQueue(kind, session))
       return replies.timedOut(pending, /* hasLeader */ false, this.#parts.health, this.#config);
     const refusal = this.#clients.checkLimits(pending, now);

@@ -3,9 +3,8 @@
  * proxy. All other calls wait in the election queue.
  *
  * - Calls with the metadata `hasleader: true` get etcd's error. etcd's Go client sends this metadata with each
- * keep-alive stream,
- *   and Kubernetes with each watch. etcd refuses such calls during every election, but here they wait for the new
- *   leader. Source: etcd's v3rpc/interceptor.go.
+ *   keep-alive stream, and Kubernetes with each watch. etcd refuses such calls during every election, but here they
+ *   wait for the new leader. Source: etcd's v3rpc/interceptor.go.
  * - Other keep-alive streams end too, because the lease would expire while these streams wait.
  * - Other watches end only if the proxy reaches no node. That is what clients see when a member of etcd is down.
  * - The Go client logs in before it opens a stream, so its login must not wait. The client retries the login by itself.

@@ -1,12 +1,13 @@
 /** The browser, the clusters and the pages of the dashboard's tests. Each test ends its pages with `end`. */
 import { join } from 'node:path';
 import type { Browser, BrowserContextOptions } from 'playwright-core';
-import { ControlSocket } from '#tools/cluster/index.js';
+import { ControlSocket, type Cluster } from '#tools/cluster/index.js';
 import { afterTest, ownCluster, sharedCluster, type Fixture } from '../end-to-end/fixture.js';
 import type { TemporaryOptions } from '../end-to-end/temporary.js';
+import { needs } from '../jest/needs.js';
 import { IS_FULL_SIZE } from '../jest/size.js';
 import { ROOT } from '../repository/tree.js';
-import { launch } from './browser.js';
+import { CHROMIUM, launch } from './browser.js';
 import { WatchedPage } from './watched-page.js';
 
 const SCREENSHOTS = join(ROOT, 'results/browser');
@@ -20,9 +21,14 @@ export interface Site {
   readonly endpoints: readonly string[];
 }
 
+export const needsChromium = needs(
+  'chromium-headless-shell, or CHROMIUM_PATH',
+  CHROMIUM !== undefined,
+);
+
 /**
  * A test that only `npm run test:long` runs. Each open page costs seconds, so CI has time for one or two
- * tests of each topic.
+ * tests of each subject.
  */
 export function fullSizeTest(title: string, body: () => Promise<void>, timeoutMs = 300_000): void {
   if (IS_FULL_SIZE) test(title, body, timeoutMs);
@@ -30,13 +36,14 @@ export function fullSizeTest(title: string, body: () => Promise<void>, timeoutMs
 
 let browser: Browser | undefined;
 let sharedControl: ControlSocket | undefined;
+let servedCluster: Cluster | undefined;
 
 afterAll(async () => {
   sharedControl?.close();
   await browser?.close();
 });
 
-/** The cluster that the tests share. */
+/** The cluster that the tests of a file share. */
 export async function sharedSite(): Promise<Site & Fixture> {
   const control = (sharedControl ??= new ControlSocket());
   try {
@@ -49,7 +56,20 @@ export async function sharedSite(): Promise<Site & Fixture> {
   }
 }
 
-const serve = async ({ cluster }: Fixture): Promise<void> => sharedControl?.serve(cluster);
+async function serve({ cluster }: Fixture): Promise<void> {
+  servedCluster = cluster;
+  await sharedControl?.serve(cluster);
+}
+
+/**
+ * A failed test may leave links cut, and then the cluster is not ready for the next test. Such faults end with their
+ * processes, which the fixture starts again.
+ */
+async function killSharedCluster(): Promise<void> {
+  const { nodes = [], proxies = [] } = servedCluster ?? {};
+  const alive = [...nodes, ...proxies].filter((each) => each.process.state !== 'stopped');
+  await Promise.all(alive.map((each) => each.process.kill()));
+}
 
 /** A cluster for this test alone. */
 export async function ownSite(options: TemporaryOptions): Promise<Site & Fixture> {
@@ -67,14 +87,18 @@ function siteOf(fixture: Fixture, { token }: ControlSocket): Site & Fixture {
 
 /** If the page is still open after the test, the test has failed, and a screenshot is saved. */
 export async function open(url: string, options?: BrowserContextOptions): Promise<WatchedPage> {
-  browser ??= await launch();
+  // An earlier test may have crashed the browser.
+  if (browser?.isConnected() !== true) browser = await launch();
   const watched = await WatchedPage.open(browser, url, options);
   const { currentTestName = '' } = expect.getState();
   const name = `${currentTestName.replace(/\W+/g, '-')}-${browser.contexts().length}.png`;
   afterTest(async () => {
     if (watched.page.isClosed()) return;
     const path = join(SCREENSHOTS, name);
-    await watched.page.screenshot({ path, fullPage: true }).finally(() => watched.close());
+    await watched.page
+      .screenshot({ path, fullPage: true })
+      .finally(() => watched.close())
+      .finally(killSharedCluster);
     process.stderr.write(`The page of the failed test: ${path}\n`);
   });
   return watched;

@@ -1,26 +1,17 @@
-/** The data browser. The other client here uses etcd's JSON gateway, so the same tests run in front of etcd. */
-import { IS_FULL_SIZE } from '../jest/size.js';
+/** Steps in the data browser. The other client uses etcd's JSON gateway, so they also run in front of etcd. */
 import { openData, otherClient, shows, valueOf, type Other } from './data-page.js';
-import { fill, KUBERNETES } from './data-sets.js';
 import {
-  keepsADeadline,
   continuesFromASave,
   keepsTypedText,
   keepsTypedTextOverALogin,
   warnsOfAnotherLifetime,
-} from './editor-tests.js';
-import { followsALink } from './history-tests.js';
-import { ownSite, sharedSite, type Site } from './site.js';
-import {
-  hidesValuesInLogsAndFiles,
-  readsOnlyVisibleValues,
-  restoresAValue,
-  showsALock,
-  showsATable,
-} from './team-tests.js';
+} from './editor-steps.js';
+import { followsALink } from './history-steps.js';
+import type { Site } from './site.js';
+import { restoresAValue, showsALock, showsATable } from './team-steps.js';
 import type { WatchedPage } from './watched-page.js';
 
-export async function browses(site: Site): Promise<void> {
+export async function expectBrowsing(site: Site): Promise<void> {
   const other = otherClient(site);
   for (let at = 0; at < 130; at += 1)
     await other.put(`jobs/${String(at).padStart(3, '0')}`, '{"id":12345678901234567890}');
@@ -160,7 +151,7 @@ async function deletesAFolder(watched: WatchedPage, other: Other): Promise<void>
   ]);
 }
 
-export async function keepsToRights(site: Site): Promise<void> {
+export async function expectRightsEnforced(site: Site): Promise<void> {
   const other = otherClient(site);
   for (const key of ['app/a', 'app/b', 'docs/a', 'secret/a']) await other.put(key, '1');
   await other.put('docs/a', '2');
@@ -241,49 +232,4 @@ export async function keepsToRights(site: Site): Promise<void> {
   await page.getByText('read and write: app/…').waitFor();
   await watched.end(/status of 40[013]/);
   await followsALink(site, isOverEtcd);
-}
-
-const MIB = 1_024 * 1_024;
-
-const MANY_KEYS = IS_FULL_SIZE ? 1_000_000 : 3_000;
-
-export function testDataBrowser(): void {
-  test('pages, search, edits that collide, history, locks, and hostile bytes', async () => {
-    const site = await sharedSite();
-    await (await site.connect()).delete({ all: true });
-    await browses(site);
-  }, 300_000);
-
-  test('the rights of a user', async () => keepsToRights(await ownSite({ nodes: 1 })));
-
-  test(`with ${MANY_KEYS} keys and values of 1 MiB, it reads and draws only what it shows`, async () => {
-    const site = await (IS_FULL_SIZE ? ownSite({}) : sharedSite());
-    const relevo = await site.connect();
-    const small = (at: number) => [KUBERNETES.pairAt(at)[0], 'k8s\0'] as const;
-    await fill(relevo, { ...KUBERNETES, count: MANY_KEYS, pairAt: small });
-    for (const name of 'abcd') await relevo.put(`large/${name}`, Buffer.alloc(MIB, `${name}\0`));
-    const watched = await openData(site);
-    let bytes = 0;
-    watched.page.on('response', (response) => {
-      if (response.url().includes('/v3/'))
-        void response.body().then(
-          ({ length }) => (bytes += length),
-          () => 0,
-        );
-    });
-    for (const name of [/^large\//, /^\/registry\//, ...KUBERNETES.path, 'a']) {
-      await watched.press(name);
-      if (String(name).includes('payment')) await watched.press(/^\/registry\//);
-    }
-    await shows(valueOf(watched), '61 00 61 00');
-    // The page must not read more while it is idle.
-    await watched.page.waitForTimeout(3_000);
-    const elements = await watched.page.locator('main *').count();
-    expect(bytes).toBeLessThan(2.5 * MIB);
-    expect(elements).toBeLessThan(500);
-    await readsOnlyVisibleValues(watched, relevo);
-    await keepsADeadline(watched, otherClient(site), 'session/100');
-    await hidesValuesInLogsAndFiles(watched, relevo);
-    await watched.end();
-  }, 900_000);
 }

@@ -20,6 +20,11 @@ const KINDS = [
 
 const OLDER = new RegExp(`^(${KINDS.join('|')})$`);
 
+/** Relevo differs from each release here, because etcd's error shows that the user exists (docs/etcd.md). */
+const ON_PURPOSE =
+  'Authenticate: auth: authentication failed, password was given for no password user | ' +
+  'etcdserver: authentication failed, invalid user ID or password';
+
 /** The first release that answers as the newest. */
 const SINCE = [3, 7] as const;
 
@@ -33,5 +38,5 @@ export function isNewest(version: string): boolean {
 }
 
 export function acceptedFor(version: string): IsKnown {
-  return (kind) => !isNewest(version) && OLDER.test(kind);
+  return (kind) => kind === ON_PURPOSE || (!isNewest(version) && OLDER.test(kind));
 }

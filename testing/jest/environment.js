@@ -2,7 +2,11 @@
 // each use of `Math`, `Map` or `String` in a test or in the tested code passes through it. This takes half of the time
 // of tests that compute a lot. Node 20.18, 22.8 and later can create a context with an ordinary global object.
 import { TestEnvironment } from 'jest-environment-node';
+import process from 'node:process';
 import vm from 'node:vm';
+
+// In a terminal, Jest sets this for its workers. The programs that tests start would inherit it, and print colours.
+delete process.env.FORCE_COLOR;
 
 export default class FastEnvironment extends TestEnvironment {
   constructor(config, context) {

@@ -30,8 +30,6 @@ export interface Finished {
 
 /** Runs a script with the same Node as this process. The output has both streams. */
 export function runNode(directory: string, ...args: string[]): Finished {
-  // In a terminal, Jest sets this for its workers. The script would print colours, or a warning if NO_COLOR is set too.
-  const env = { ...process.env, FORCE_COLOR: undefined };
-  const result = spawnSync(process.execPath, args, { cwd: directory, env, encoding: 'utf8' });
+  const result = spawnSync(process.execPath, args, { cwd: directory, encoding: 'utf8' });
   return { status: result.status, output: result.stdout + result.stderr };
 }

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { hasProgram, needs } from '#testing/jest/needs.js';
 
 const MODULE = new URL('../../dist/runtime/lifecycle/file-owner.js', import.meta.url);
 const NOBODY = 65_534;
@@ -32,30 +33,32 @@ function problemOf(path: string): string {
   return execFileSync(process.execPath, words, { encoding: 'utf8' });
 }
 
-function followAdvice(): void {
-  const command = /: ((?:sudo|chmod) .*)$/.exec(problemOf(data))?.[1] ?? 'false';
-  execFileSync('sh', ['-c', command.replaceAll('sudo ', '')]);
-}
-
-rootTest("a closed parent in the user's own directory is given to the user", () => {
-  chownSync(folder, NOBODY, NOBODY);
-  followAdvice();
-  expect([problemOf(data), problemOf(join(data, '../bob'))]).toEqual(['null', 'null']);
-});
-
-rootTest('a closed parent elsewhere is opened, but keeps its owner', () => {
-  followAdvice();
-  expect(problemOf(data)).toBe('null');
-  expect(statSync(join(data, '..')).uid).toBe(0);
-});
-
 rootTest('an open parent of another user is not given away', () => {
   expect(problemOf(join(folder, 'new'))).toMatch(/new does not exist. Correct the path/);
 });
 
-rootTest("the user's own directory with a wrong mode needs chmod", () => {
-  for (const path of [data, join(data, '..')]) chownSync(path, NOBODY, NOBODY);
-  chmodSync(data, 0o500);
-  followAdvice();
-  expect(problemOf(data)).toBe('null');
+needs('chown and chmod', hasProgram('chown') && hasProgram('chmod'))('the advice', () => {
+  function followAdvice(): void {
+    const command = /: ((?:sudo|chmod) .*)$/.exec(problemOf(data))?.[1] ?? 'false';
+    execFileSync('sh', ['-c', command.replaceAll('sudo ', '')]);
+  }
+
+  rootTest("a closed parent in the user's own directory is given to the user", () => {
+    chownSync(folder, NOBODY, NOBODY);
+    followAdvice();
+    expect([problemOf(data), problemOf(join(data, '../bob'))]).toEqual(['null', 'null']);
+  });
+
+  rootTest('a closed parent elsewhere is opened, but keeps its owner', () => {
+    followAdvice();
+    expect(problemOf(data)).toBe('null');
+    expect(statSync(join(data, '..')).uid).toBe(0);
+  });
+
+  rootTest("the user's own directory with a wrong mode needs chmod", () => {
+    for (const path of [data, join(data, '..')]) chownSync(path, NOBODY, NOBODY);
+    chmodSync(data, 0o500);
+    followAdvice();
+    expect(problemOf(data)).toBe('null');
+  });
 });

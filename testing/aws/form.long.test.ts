@@ -1,16 +1,15 @@
 /** Static checks of the scripts and the units. Each checker must also find the mistake in a mutant. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { needs } from '../jest/needs.js';
+import { hasProgram, needs } from '../jest/needs.js';
 import { exposure, files, shellcheck, verifyUnits } from './checkers.js';
 import { INSTANCE } from './host.js';
 
 const UNITS = join(INSTANCE, 'systemd');
 
-const withProgram = (name: string) => needs(name, spawnSync(name, ['--version']).status === 0);
+const withProgram = (name: string) => needs(name, hasProgram(name));
 
 let mutants: string;
 beforeEach(() => {

@@ -1,6 +1,6 @@
 /** The commands on our pages mean the same in each shell into which a reader may paste them. */
 import { spawnSync } from 'node:child_process';
-import { IS_POSIX, needs } from '../jest/needs.js';
+import { hasProgram, needs } from '../jest/needs.js';
 import { repositoryFiles, textOf } from './tree.js';
 
 const BLOCK = /^ *```([\w-]*).*\n([^]*?)\n *```$/gm;
@@ -84,7 +84,7 @@ test('each command can be pasted into bash and zsh', () => {
   expect(found).toEqual([]);
 });
 
-needs('bash', IS_POSIX && spawnSync('bash', ['--version']).status === 0)('bash', () => {
+needs('bash', hasProgram('bash'))('bash', () => {
   const parses = (input: string): boolean => spawnSync('bash', ['-n'], { input }).status === 0;
 
   test('parses each command that is more than plain words', () => {

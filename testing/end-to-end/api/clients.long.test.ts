@@ -10,7 +10,7 @@ import * as library from '#services/client/package/index.js';
 import type { Cluster } from '#tools/cluster/index.js';
 import { runPageExample } from '../../etcd/clients/page-examples.js';
 import { REPOSITORY } from '../../fault-injection/repository.js';
-import { needs } from '../../jest/needs.js';
+import { hasProgram, needs } from '../../jest/needs.js';
 import { IS_FULL_SIZE } from '../../jest/size.js';
 import { afterTest, emptyCluster, leaderOf, ownCluster, until } from '../fixture.js';
 import {
@@ -274,7 +274,7 @@ needs('python3-grpc-tools', hasGrpcTools)('in Python', () => {
 });
 
 /** The example for curl in docs/etcd.md. */
-needs('curl', spawnSync('curl', ['--version']).status === 0)('with curl', () => {
+needs('curl', hasProgram('curl'))('with curl', () => {
   test('the put and the get of the page work as printed', async () => {
     const { cluster, connect } = await emptyCluster();
     expect(await runPageExample('curl', cluster)).toContain(`"value":"${btoa('hello')}"`);

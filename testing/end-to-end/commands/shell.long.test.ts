@@ -17,7 +17,7 @@ import { shellQuote } from '#core/text/shell-quote.js';
 import { LOCK_FILES, lockDirectory } from '#runtime/lifecycle/index.js';
 import { ExitCode } from '#services/client/cli/exit-code.js';
 import { listProcesses } from '#services/client/cli/lock/process-table.js';
-import { needs } from '../../jest/needs.js';
+import { hasProgram, needs } from '../../jest/needs.js';
 import { IS_FULL_SIZE } from '../../jest/size.js';
 import { RELEVO } from '../command.js';
 import { NODE_COMPILE_CACHE } from '../compile-cache.js';
@@ -268,7 +268,7 @@ function filesIn(folder: string): Record<string, string> {
  * Exit code 0 means that all output was written. The commands of `relevo` run here with an output that fails.
  * A limit on the size of files acts like a disk that fills: first a short write, then an error.
  */
-needs('prlimit', spawnSync('prlimit', ['--version']).status === 0)('a lost output', () => {
+needs('prlimit', hasProgram('prlimit'))('a lost output', () => {
   let fixture: Fixture;
   let folder: string;
   let filesBefore: Record<string, string>;

@@ -1,4 +1,4 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { Connections } from '../connections.js';
 import { Invocation, type Launcher } from '../invocation.js';
 import { settingsForEndpoints } from '../settings.js';
 import { cluster as clusterCommand } from './cluster.js';
-import { needs } from '#testing/jest/needs.js';
+import { hasProgram, needs } from '#testing/jest/needs.js';
 
 let world: TestWorld;
 
@@ -543,7 +543,7 @@ describe('files', () => {
   });
 });
 
-needs('bash', spawnSync('bash', ['-c', 'true']).status === 0)('completion', () => {
+needs('bash', hasProgram('bash'))('completion', () => {
   test('is a script that bash accepts, with every command', async () => {
     const { exit, out } = await world.run('completion', 'bash');
 

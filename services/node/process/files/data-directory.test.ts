@@ -6,7 +6,7 @@ import path from 'node:path';
 import { encodeIdentity } from '#core/storage/metadata-files.js';
 import { nodeId } from '#core/raft/index.js';
 import { makeDataDirectory, refuseMisplacedData } from './data-directory.js';
-import { IS_POSIX, posixTest } from '#testing/jest/needs.js';
+import { hasProgram, IS_POSIX, needs } from '#testing/jest/needs.js';
 
 let root = '';
 
@@ -121,14 +121,16 @@ describe('a node whose data is in the directory ada', () => {
     expect(start('ada', 'ada')).not.toThrow();
   });
 
-  posixTest('starts if another process initialises its directory during the search', async () => {
-    await rename(path.join(root, 'ada/identity.json'), path.join(root, 'later.json'));
-    // The search reads this pipe before it looks at ada, and waits until the other process has closed it.
-    await mkdir(path.join(root, 'abe'));
-    execFileSync('mkfifo', ['abe/identity.json'], { cwd: root });
-    const initialise = 'mv later.json ada/identity.json > abe/identity.json';
-    const other = spawn('sh', ['-c', initialise], { cwd: root });
-    expect(start('ada', 'ada')).not.toThrow();
-    expect(await once(other, 'exit')).toEqual([0, null]);
+  needs('mkfifo', hasProgram('mkfifo'))('beside another process', () => {
+    test('starts if that process initialises its directory during the search', async () => {
+      await rename(path.join(root, 'ada/identity.json'), path.join(root, 'later.json'));
+      // The search reads this pipe before it looks at ada, and waits until the other process has closed it.
+      await mkdir(path.join(root, 'abe'));
+      execFileSync('mkfifo', ['abe/identity.json'], { cwd: root });
+      const initialise = 'mv later.json ada/identity.json > abe/identity.json';
+      const other = spawn('sh', ['-c', initialise], { cwd: root });
+      expect(start('ada', 'ada')).not.toThrow();
+      expect(await once(other, 'exit')).toEqual([0, null]);
+    });
   });
 });

@@ -33,8 +33,8 @@ import { peerOf } from '#runtime/rpc/limits/port-memory.js';
 
 /** A body above this size is not read until its memory is reserved. It waits in the client and in the kernel. */
 const SMALL_BODY_BYTES_MAX = 32 * 1024;
-/** Node.js reads this much of a body before a pause takes effect. */
-const READ_AHEAD_BYTES = 64 * 1024;
+/** Before a pause takes effect, Node.js fills the buffer of the body's stream, in reads of this size. */
+const READ_BYTES = 64 * 1024;
 /** A body exists as bytes, as text, and as parsed values at the same time. */
 const BODY_COPIES = 3;
 
@@ -262,7 +262,8 @@ class RequestReader {
 
     this.#waitsForMemory = true;
     this.#bodyStream.pause();
-    this.#memory.buffered(this.#bodyText.length + READ_AHEAD_BYTES);
+    const readAheadBytes = Math.max(READ_BYTES, this.#bodyStream.readableHighWaterMark);
+    this.#memory.buffered(this.#bodyText.length + readAheadBytes);
     this.#memory.expect(BODY_COPIES * bytes, () => this.#bodyText.length, proceed);
   }
 

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
+import { getDefaultHighWaterMark, setDefaultHighWaterMark } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
 import { asAdmitted } from '#core/admission/admission.js';
 import { METHODS } from '#core/api/methods.js';
@@ -18,6 +19,9 @@ let memory: ClientMemory;
 beforeEach(() => {
   memory = new ClientMemory(2 ** 30);
 });
+
+const usualBufferBytes = getDefaultHighWaterMark(false);
+afterEach(() => setDefaultHighWaterMark(false, usualBufferBytes));
 
 /** Sends the text to a gateway whose puts and watches go to `handler`. */
 async function afterSending<Result>(
@@ -100,22 +104,29 @@ test.each(['kv/put', 'watch'])(
   },
 );
 
-test('a large body waits for its memory', async () => {
-  memory = new ClientMemory(10_000_000);
-  const other = memory.open({ address: 'other' }, 'requests');
-  other.tryGrow(memory.grantBytesMax);
-  const text = PUT.replace('length: 2', 'length: 900002') + ' '.repeat(900_000);
-  const answer = answerTo(text, () => Promise.resolve(new Uint8Array(0)));
-  while (!memory.isShortOf('requests')) await turn();
-  expect(memory.bytesOf('requests')).toBe(other.bytes + 64 * 1024);
-  for (let count = 0; count < 100; count += 1) await turn();
-  expect(accepted.bytesRead).toBeLessThan(300_000);
-  other.release();
-  // Two ticks end the shortage, so that a slow host does not make the body count as stalled.
-  memory.tick();
-  memory.tick();
-  expect(await answer).toMatch(/^HTTP\/1.1 200/);
-});
+// Node.js 20 and Windows give a stream 16 KiB, and the others 64 KiB.
+test.each([1, 16, 64, 256])(
+  'a large body waits for its memory, with buffers of %d KiB',
+  async (kib) => {
+    setDefaultHighWaterMark(false, kib * 1024);
+    const countedBytes = Math.max(kib, 64) * 1024;
+    memory = new ClientMemory(10_000_000);
+    const other = memory.open({ address: 'other' }, 'requests');
+    other.tryGrow(memory.grantBytesMax);
+    const text = PUT.replace('length: 2', 'length: 900002') + ' '.repeat(900_000);
+    const answer = answerTo(text, () => Promise.resolve(new Uint8Array(0)));
+    while (!memory.isShortOf('requests')) await turn();
+    expect(memory.bytesOf('requests')).toBe(other.bytes + countedBytes);
+    for (let count = 0; count < 100; count += 1) await turn();
+    // The last read may begin just below the limit.
+    expect(accepted.bytesRead).toBeLessThan(countedBytes + 65 * 1024);
+    other.release();
+    // Two ticks end the shortage, so that a slow host does not make the body count as stalled.
+    memory.tick();
+    memory.tick();
+    expect(await answer).toMatch(/^HTTP\/1.1 200/);
+  },
+);
 
 test('a client that does not read its answer loses it', async () => {
   memory.open({ address: 'other' }, 'responses').tryGrow(memory.bytesMax);

@@ -3,7 +3,7 @@
  * messages are those of proto/etcd as JSON: bytes in base64, 64-bit numbers as text, names as in the .proto files.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import process from 'node:process';
+import type { Socket } from 'node:net';
 import { WebSocketServer } from 'ws';
 import type { GrpcServer } from '#runtime/rpc/server/grpc-server.js';
 import { guardedHttp, HTTP_OPTIONS, send } from '#runtime/telemetry/index.js';
@@ -52,11 +52,7 @@ export function createJsonGateway(
   const options = { ...HTTP_OPTIONS, IncomingMessage: restrictUpgrades(isWebSocket) };
   const listener = guardedHttp('the JSON gateway', handleRequest, limits.memory);
   const server = createServer(options, listener);
-  // Node's parser normally reads past the socket object. After the port has put its first bytes back,
-  // a pause then has no effect, and a waiting body is read without a limit. A listener for `data` makes the parser use
-  // the socket object. Node.js 24 does not need this listener, and would buffer twice as much.
-  if (Number.parseInt(process.versions.node) < 24)
-    server.on('connection', (socket) => socket.on('data', () => undefined));
+  server.on('connection', keepPauses);
   const webSockets = new WebSocketServer({
     noServer: true,
     maxPayload: messageBytesMax,
@@ -74,6 +70,19 @@ export function createJsonGateway(
   // Node.js tracks a server's connections only after this event, and this server never listens by itself.
   server.emit('listening');
   return server;
+}
+
+/**
+ * Node's parser reads past the socket object, and follows only its events `pause` and `resume`. But `resume` is emitted
+ * a tick after its call, so a pause can be lost while the parser gets the bytes that the port has put back:
+ * 1. The socket is resumed.
+ * 2. The bytes fill the buffer of a waiting body, which pauses the socket.
+ * 3. The event `resume` arrives, and the parser reads on. A paused socket emits no second `pause`, so nothing stops it.
+ */
+function keepPauses(socket: Socket): void {
+  socket.on('resume', () => {
+    if (socket.isPaused()) socket.emit('pause');
+  });
 }
 
 /** Returns the path without its query. The prefix /v3beta, which clients of etcd 3.3 use, becomes /v3. */

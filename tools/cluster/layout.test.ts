@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { shellQuote } from '#core/text/shell-quote.js';
 import { loadNodeConfig, loadProxyConfig } from '#runtime/config/index.js';
 import { ClusterError } from './error.js';
 import { planLayout, type LayoutOptions } from './layout.js';
@@ -80,7 +81,9 @@ describe('an existing data folder', () => {
     await plan();
 
     for (const other of [{ nodes: 5 }, { environment: { CLUSTER_NAME: 'shop' } }])
-      await expect(plan(other)).rejects.toThrow(`npm start -- --data ${folder} --fresh`);
+      await expect(plan(other)).rejects.toThrow(
+        `npm start -- --data ${shellQuote(folder)} --fresh`,
+      );
   });
 
   test('of another program is never used or wiped', async () => {

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import { IS_POSIX } from '#testing/jest/needs.js';
 import { checkChoices, mergeChoices, readUserFiles } from './choices.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'relevo-choices-'));
@@ -66,5 +67,7 @@ test('checks a backup in S3 through the HTTP proxy of this machine, not that of 
   const check = checkChoices({ restore }, { settings: '', archiveEnv }).finally(
     () => (process.env = env),
   );
-  await expect(check).rejects.toThrow('HTTPS_PROXY must be a URL');
+  // Windows ignores the case of a variable, and the lower case is read first.
+  const name = IS_POSIX ? 'HTTPS_PROXY' : 'https_proxy';
+  await expect(check).rejects.toThrow(`${name} must be a URL`);
 });

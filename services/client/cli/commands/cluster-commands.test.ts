@@ -357,9 +357,9 @@ describe('rolling', () => {
   test('stops at the first node that its command does not restart', async () => {
     setCluster('bob', 'b:1');
 
-    const { exit, out, err } = await world.run('rolling', '--run', 'true', '--wait', '1ms');
+    const { exit, out, err } = await world.run('rolling', '--run', 'exit 0', '--wait', '1ms');
 
-    expect([exit, out]).toEqual([2, 'bob: true\n']);
+    expect([exit, out]).toEqual([2, 'bob: exit 0\n']);
     expect(err).toContain('bob: the command did not restart the node');
   });
 

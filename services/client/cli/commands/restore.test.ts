@@ -12,6 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { shellQuote } from '#core/text/shell-quote.js';
 import { databaseOf, putAt } from '#core/kv/etcd-snapshot/testing/databases.js';
 import { ExitCode } from '../exit-code.js';
 import { splitWords } from '../prompt/shell-words.js';
@@ -151,9 +152,11 @@ test('recover quotes the paths in the commands that it prints', async () => {
   await restore(SNAPSHOT, 1);
   const copy = join(world.userDirectory, 'my copy');
   renameSync(join(world.userDirectory, 'node-1'), copy);
-  expect((await world.run('recover', copy)).out).toContain(`recover '${copy}' --new-cluster`);
+  expect((await world.run('recover', copy)).out).toContain(
+    `recover ${shellQuote(copy)} --new-cluster`,
+  );
   expect((await world.run('recover', copy, `${copy}.jsonl`)).out).toContain(
-    `restore '${copy}.jsonl'`,
+    `restore ${shellQuote(`${copy}.jsonl`)}`,
   );
 });
 

@@ -159,6 +159,35 @@ test('the lock also works for a path that is too long for a socket, and for anot
   await first.release();
 });
 
+test('on macOS, a long path below the working directory shows at once whether its holder lives', async () => {
+  const clone = path.join(directory, 'OneDrive'.repeat(14));
+  const data = path.join(clone, 'data', 'ada');
+  await mkdir(data, { recursive: true });
+  const script = `
+    const { lockDirectory } = await import(${JSON.stringify(DRIVER)});
+    if (process.platform === 'linux') Object.defineProperty(process, 'platform', { value: 'darwin' });
+    const options = { kernel: 'laptop', onWait: () => console.log('waits') };
+    console.log(await lockDirectory(${JSON.stringify(data)}, options).then(() => 'has it', ({ name }) => name));
+    process.stdin.resume();`;
+  const start = async () => {
+    const child = spawn(process.execPath, ['--input-type=module', '-e', script], { cwd: clone });
+    const answer = String(await once(child.stdout, 'data')).trim();
+    return { answer, kill: () => Promise.all([once(child, 'exit'), child.kill('SIGKILL')]) };
+  };
+
+  const first = await start();
+  const second = await start();
+  await Promise.all([first.kill(), second.kill()]);
+  const third = await start();
+  await third.kill();
+
+  expect([first.answer, second.answer, third.answer]).toEqual([
+    'has it',
+    'DirectoryHeld',
+    'has it',
+  ]);
+});
+
 test('on another host, a holder counts as alive while it renews its record', async () => {
   const first = await lock();
 

@@ -46,7 +46,8 @@ export async function isOnLocalDisk(directory: string): Promise<boolean> {
 
 /**
  * Returns null if the path is too long for a socket. On Linux, the `descriptor` of the open directory keeps the path
- * short.
+ * short. Elsewhere, a path from the working directory is short for the usual layout, in which the data is below it.
+ * Any path to the socket is safe, because no other file has its random `name`.
  */
 export function socketAddress(
   directory: string,
@@ -54,9 +55,12 @@ export function socketAddress(
   name: string,
 ): string | null {
   if (process.platform === 'win32') return `\\\\.\\pipe\\relevo-${name}`;
-  const address =
-    descriptor === null ? path.join(directory, name) : `/proc/self/fd/${descriptor}/${name}`;
-  return Buffer.byteLength(address) <= PATH_BYTES_MAX ? address : null;
+  if (descriptor !== null) return `/proc/self/fd/${descriptor}/${name}`;
+  const fits = (address: string): boolean => Buffer.byteLength(address) <= PATH_BYTES_MAX;
+  const full = path.join(directory, name);
+  if (fits(full)) return full;
+  const relative = path.relative(process.cwd(), full);
+  return fits(relative) ? relative : null;
 }
 
 /**

@@ -80,6 +80,7 @@ test('the program is ended when the lock is lost', async () => {
 test('a program that does not exist leaves the lock free', async () => {
   const { exit, err } = await world.run('lock', 'job', '/no/such/program');
   expect([exit, err]).toEqual([2, expect.stringContaining('did not start')]);
+  expect(err.includes('-- cmd /c npm')).toBe(process.platform === 'win32');
   expect(await other.tryLock('job')).not.toBeNull();
 });
 

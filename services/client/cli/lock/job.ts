@@ -3,7 +3,7 @@
  * lock. So this class tracks the job's processes in the process table, waits until all have ended, and terminates them
  * if the lock is lost.
  */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { constants } from 'node:os';
@@ -22,6 +22,9 @@ const FATAL_SIGNALS = 'QUIT TERM USR1 USR2 ALRM VTALRM PROF XCPU IO PWR STKFLT S
 const SUSPENDING_SIGNALS = 'TSTP TTIN TTOU';
 /** A shell script that reads lists of pids from this process. If this process dies, the script kills the last list. */
 const WATCHDOG = 'while read -r line; do last=$line; done; kill -s KILL -- $last';
+/** Windows starts such a file only through its shell, which would read the arguments by its own rules. */
+const WINDOWS_ADVICE =
+  '. Put cmd /c before a .cmd or .bat file, such as npm: relevo lock NAME -- cmd /c npm test';
 
 const POLL_MS = 500;
 /** How long a job may clean up after its lock is lost. The job of the next holder may already be running. */
@@ -109,7 +112,8 @@ export class Job {
       await once(child, 'spawn');
       return child.pid as number;
     } catch (error) {
-      throw new UsageError(`${program} did not start: ${(error as Error).message}`);
+      const advice = process.platform === 'win32' ? WINDOWS_ADVICE : '';
+      throw new UsageError(`${program} did not start: ${(error as Error).message}${advice}`);
     }
   }
 
@@ -148,7 +152,7 @@ export class Job {
     // The program has succeeded, but the processes that it left behind will not finish their work.
     if (this.#exitCode === 0) this.#exitCode = SIGNAL_EXIT_BASE + constants.signals.SIGTERM;
     if (process.platform === 'win32' && this.#programPid !== undefined)
-      sendSignal([this.#programPid], 'SIGTERM');
+      endTreeOnWindows(this.#programPid);
     else if (!isFromTerminal) this.#sendSigtermOnce(this.#refreshProcesses());
     this.#sleepAbort.abort();
   }
@@ -202,6 +206,12 @@ export class Job {
     this.#processes = [...members];
     return this.#processes;
   }
+}
+
+/** A signal would end only the program. If that is `cmd /c`, the real job would then run on without the lock. */
+function endTreeOnWindows(pid: number): void {
+  const { status } = spawnSync('taskkill', ['/F', '/T', '/PID', String(pid)], { stdio: 'ignore' });
+  if (status !== 0) sendSignal([pid], 'SIGTERM');
 }
 
 function sendSignal(pids: readonly number[], signal: NodeJS.Signals): void {

@@ -1,5 +1,9 @@
 /** Calls the `aws` command, and turns its errors into sentences with a remedy. */
-import { COMMAND, Failure, run } from './terminal.js';
+import process from 'node:process';
+import { COMMAND, Failure, run, type Output } from './terminal.js';
+
+const ALLOWED_REGION =
+  'A new account, or one for a course, may allow only one region: give --region the one in which the EC2 console works.';
 
 /** The first pattern that matches the error counts. The codes are those of "Error codes for the Amazon EC2 API". */
 const REMEDIES: readonly (readonly [RegExp, string])[] = [
@@ -8,13 +12,25 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
     'There are no AWS credentials. Run `aws configure` or `aws sso login`, or set AWS_PROFILE.',
   ],
   [
+    /CreateOAuth2Token/,
+    'Your `aws login` has ended, or was for another region. Run `aws login` with the --region of your cluster, and repeat the command.',
+  ],
+  [
+    /credentials from container-role/,
+    'The shell has lost its credentials. In CloudShell, choose Actions → Restart, which keeps your files, and repeat the command.',
+  ],
+  [
     /ExpiredToken|voc-cancel-cred|RequestExpired|InvalidClientTokenId|AuthFailure|SignatureDoesNotMatch|\bSSO\b|from sso/,
     'AWS does not accept your credentials. Renew them; an account for a course gives new ones each time that you start its lab. ' +
       'Also check that this region is enabled.',
   ],
   [
+    /service control policy/,
+    `A policy of your account forbids this, probably in this region. ${ALLOWED_REGION} Otherwise, ask the account's administrator.`,
+  ],
+  [
     /UnauthorizedOperation|AccessDenied|not authorized/,
-    'Your AWS user lacks a right; docs/ec2.md lists those that it needs. An account for a course often allows only --region us-east-1.',
+    `Your AWS user lacks a right; docs/ec2.md lists those that it needs. ${ALLOWED_REGION}`,
   ],
   [
     /VcpuLimitExceeded|InstanceLimitExceeded/,
@@ -55,6 +71,11 @@ export function explainFullZone(zone: string): Failure {
   );
 }
 
+/** These variables override the user's profile, whose prompt or pager would need a terminal. */
+function runAws(words: readonly string[]): Promise<Output> {
+  return run('aws', words, { env: { ...process.env, AWS_CLI_AUTO_PROMPT: 'off', AWS_PAGER: '' } });
+}
+
 /**
  * Runs one call, such as `ec2 describe-subnets`, and returns its JSON. Each option is one word, or a list of words.
  * An empty answer gives undefined.
@@ -67,7 +88,7 @@ export async function callAws<Answer>(
   const flags = Object.entries({ ...options, region, output: 'json' }).flatMap(([name, value]) =>
     (value as unknown) === undefined ? [] : [`--${name}`, value].flat(),
   );
-  const { status, out, err } = await run('aws', [...call.split(' '), ...flags]);
+  const { status, out, err } = await runAws([...call.split(' '), ...flags]);
   if (status !== 0) throw explain(err);
   return (out.trim() === '' ? undefined : JSON.parse(out)) as Answer;
 }
@@ -75,11 +96,16 @@ export async function callAws<Answer>(
 /** Returns the region of the environment or of the user's profile, in the order of the `aws` command. */
 export async function findRegion(environment: NodeJS.ProcessEnv): Promise<string> {
   const region =
-    environment['AWS_REGION'] ??
-    environment['AWS_DEFAULT_REGION'] ??
-    (await run('aws', ['configure', 'get', 'region'])).out.trim();
+    environment['AWS_REGION'] ?? environment['AWS_DEFAULT_REGION'] ?? (await readProfileRegion());
   if (region !== '') return region;
   throw new Failure(
-    'No AWS region is set. Add one, such as --region us-east-1, or set AWS_REGION.',
+    'No AWS region is set. Add the one that your EC2 console shows, as in --region us-east-2, or set AWS_REGION.',
   );
+}
+
+/** Returns '' if the profile has no region. The `aws` command then exits with 1. */
+async function readProfileRegion(): Promise<string> {
+  const { status, out, err } = await runAws(['configure', 'get', 'region']);
+  if (status > 1) throw explain(err);
+  return out.trim();
 }

@@ -10,6 +10,9 @@ import { Stack, TAG } from './stack.js';
 import { COMMAND, Failure, until, waitFor } from './terminal.js';
 
 const ZONES = 3;
+const TOKEN_OF_TERMINATED = 'IdempotentInstanceTerminated';
+/** How many tokens one launch may try. */
+const TOKENS_MAX = 10;
 const CHECK_IP = 'https://checkip.amazonaws.com';
 /** It has a folder ACCOUNT-REGION-NAME for each cluster that this machine has made. */
 const HOME = join(homedir(), '.relevo', 'aws');
@@ -120,20 +123,34 @@ export class Ec2 {
     );
   }
 
-  /** Returns the default subnets of three zones that offer this type. */
-  async findSubnets(type: string): Promise<string[]> {
-    const subnets = await this.#defaultSubnets();
-    const offered = await this.#call<{ InstanceTypeOfferings: { Location: string }[] }>(
-      'describe-instance-type-offerings',
-      { 'location-type': 'availability-zone', filters: `Name=instance-type,Values=${type}` },
-    );
-    const zones = offered.InstanceTypeOfferings.map(({ Location }) => Location);
-    const usable = subnets
-      .filter((subnet) => subnet.MapPublicIpOnLaunch && zones.includes(subnet.AvailabilityZone))
+  /**
+   * Returns the default subnets of three zones for each of these types that three zones offer.
+   * Rejects if there is no such type.
+   */
+  async findSubnets(types: readonly string[]): Promise<Map<string, string[]>> {
+    const subnets = (await this.#defaultSubnets())
+      .filter((subnet) => subnet.MapPublicIpOnLaunch)
       .sort((a, b) => a.AvailabilityZone.localeCompare(b.AvailabilityZone));
-    if (usable.length >= ZONES) return usable.slice(0, ZONES).map(({ SubnetId }) => SubnetId);
+    const { InstanceTypeOfferings: offerings } = await this.#call<{
+      InstanceTypeOfferings: { InstanceType: string; Location: string }[];
+    }>('describe-instance-type-offerings', {
+      'location-type': 'availability-zone',
+      filters: `Name=instance-type,Values=${types.join()}`,
+    });
+
+    const found = new Map<string, string[]>();
+    for (const type of types) {
+      const zones = offerings.flatMap((each) => (each.InstanceType === type ? each.Location : []));
+      const usable = subnets.filter((subnet) => zones.includes(subnet.AvailabilityZone));
+      if (usable.length >= ZONES)
+        found.set(
+          type,
+          usable.slice(0, ZONES).map(({ SubnetId }) => SubnetId),
+        );
+    }
+    if (found.size > 0) return found;
     throw new Failure(
-      `The nodes need ${ZONES} zones with ${type} and a public default subnet, but ${this.region} has ${usable.length}. ` +
+      `The nodes need ${ZONES} zones with ${types.join(' or ')} and a public default subnet, but ${this.region} has fewer. ` +
         'Choose another --region or --type.',
     );
   }
@@ -170,8 +187,28 @@ export class Ec2 {
     }));
   }
 
-  /** Returns the id and the private address. The instance may be missing from `list` for a while. */
-  async launch({ name, type, subnet, address, token }: Launch) {
+  /**
+   * Returns the id and the private address. The instance may be missing from `list` for a while.
+   *
+   * EC2 refuses the token of a terminated instance. This then tries the next token of a fixed series, so a repeated
+   * call passes the same tokens, and finds the instance that an interrupted call has launched.
+   */
+  async launch(launch: Launch) {
+    for (let count = 1; count <= TOKENS_MAX; count += 1) {
+      const token = count === 1 ? launch.token : `${launch.token}-${count}`;
+      try {
+        return await this.#launchOnce({ ...launch, token });
+      } catch (error) {
+        if (!String(error).includes(TOKEN_OF_TERMINATED)) throw error;
+      }
+    }
+    throw new Failure(
+      `The last ${TOKENS_MAX} instances for ${launch.name} were terminated (${TOKEN_OF_TERMINATED}). The EC2 console shows why. ` +
+        'AWS remembers them for at least a day, so run the same command again after that.',
+    );
+  }
+
+  async #launchOnce({ name, type, subnet, address, token }: Launch) {
     const Tags = [
       { Key: 'Name', Value: name },
       { Key: TAG, Value: this.name },
@@ -211,15 +248,16 @@ export class Ec2 {
   }
 
   /**
-   * Terminates the instance without a shutdown. Returns false, and does nothing, if the `aws` command
-   * is too old for that.
+   * Terminates the instance without a shutdown. Does nothing if the `aws` command is too old for that, or if AWS
+   * refuses it for the instance's type. AWS does so for Xen, but lists `Hypervisor: xen` for Nitro too.
    */
-  async cutPower(id: string): Promise<boolean> {
+  async cutPower(id: string): Promise<'done' | 'old-command' | 'unsupported-type'> {
     try {
       await this.#call('terminate-instances', { 'instance-ids': id, 'skip-os-shutdown': [] });
-      return true;
+      return 'done';
     } catch (error) {
-      if (String(error).includes('Unknown options: --skip-os-shutdown')) return false;
+      if (String(error).includes('Unknown options: --skip-os-shutdown')) return 'old-command';
+      if (String(error).includes('SkipOsShutdown is not supported')) return 'unsupported-type';
       throw error;
     }
   }

@@ -16,12 +16,7 @@ const SSH_MINUTES_MAX = 5;
 export async function startHosts(cluster: Cluster): Promise<Host[]> {
   const { ec2, plan } = cluster;
   await cluster.prepareStack();
-  // Until an instance has ended, it keeps its address and its vCPUs. Until it has stopped, it cannot start.
-  const settled = until(10, AGAIN, async () => {
-    const all = await cluster.refresh();
-    return all.every(({ state }) => state !== 'shutting-down' && state !== 'stopping') && all;
-  });
-  const instances = await waitFor('EC2 to end or stop instances, which can take minutes', settled);
+  const instances = await listSettled(cluster);
   const stopped = instances.filter(({ state }) => state === 'stopped');
   if (stopped.length > 0) {
     console.log(`Starting ${stopped.length} stopped instances ...`);
@@ -34,6 +29,18 @@ export async function startHosts(cluster: Cluster): Promise<Host[]> {
     stopped,
   );
   return missing;
+}
+
+/** Until an instance has ended, it keeps its address and its vCPUs. Until it has stopped, it cannot start. */
+async function listSettled(cluster: Cluster): Promise<readonly Instance[]> {
+  const look = async () => {
+    const all = await cluster.refresh();
+    return all.some(({ state }) => state === 'shutting-down' || state === 'stopping') ? null : all;
+  };
+  return (
+    (await look()) ??
+    waitFor('EC2 to end or stop instances, which can take minutes', until(10, AGAIN, look))
+  );
 }
 
 /** Launches these hosts, which must be all without an instance. Resolves when ssh reaches each host of the plan. */

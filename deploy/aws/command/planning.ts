@@ -71,11 +71,13 @@ async function planNew(ec2: Ec2, options: UpOptions): Promise<Plan> {
   const types =
     options.type === undefined ? DEFAULT_TYPES : [await describeType(region, options.type)];
   const servers = nodes + proxies;
-  const { type, count } = fitHosts(await readAccount(region), types, [servers + 1, servers]);
+  const subnets = await ec2.findSubnets(types.map(({ name }) => name));
+  const offered = types.filter(({ name }) => subnets.has(name));
+  const { type, count } = fitHosts(await readAccount(region), offered, [servers + 1, servers]);
   const hasClient = count > servers;
   const plan = createPlan(
     type,
-    layOutHosts({ nodes, proxies, hasClient }, await ec2.findSubnets(type)),
+    layOutHosts({ nodes, proxies, hasClient }, subnets.get(type) ?? []),
   );
   console.log(
     `${label}: ${nodes} nodes in three zones, ${proxies === 1 ? 'a proxy' : 'two proxies'} and ${hasClient ? 'a' : 'no'} client.`,

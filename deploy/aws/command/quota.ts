@@ -29,8 +29,8 @@ export const DEFAULT_TYPES: readonly InstanceType[] = [
 ];
 
 /**
- * Returns the first of `counts` for which one of `types` fits, with the first such type.
- * If the account may have the free plan, fewer hosts of a type in that plan come first.
+ * Returns the first of `types` that fits with one of `counts`, and the first such count. So fewer hosts come before
+ * t2.micro, which is not in the free plan, and whose power AWS cannot cut.
  * Throws a `Failure` with the request for a higher quota if nothing fits.
  */
 export function fitHosts(
@@ -39,8 +39,8 @@ export function fitHosts(
   counts: readonly number[],
 ): { readonly type: string; readonly count: number } {
   const allowed = types.filter(({ isInFreePlan }) => isInFreePlan || plan !== 'FREE');
-  const offers = counts.flatMap((count) =>
-    allowed.map((type) => ({ type, count, needed: used + count * type.vcpus })),
+  const offers = allowed.flatMap((type) =>
+    counts.map((count) => ({ type, count, needed: used + count * type.vcpus })),
   );
   const [wanted] = offers;
   if (wanted === undefined) {
@@ -48,8 +48,7 @@ export function fitHosts(
       `The free plan does not allow ${types[0]?.name}. Leave out --type, or upgrade the plan.`,
     );
   }
-  const fitting = offers.filter(({ needed }) => needed <= quota);
-  const best = fitting.find(({ type }) => plan === 'PAID' || type.isInFreePlan) ?? fitting[0];
+  const best = offers.find(({ needed }) => needed <= quota);
   if (best !== undefined) return { type: best.type.name, count: best.count };
   throw new Failure(
     `Your quota in ${region} is ${quota} vCPUs, and ${used} are in use. The new hosts need ${wanted.needed - used} ` +

@@ -5,7 +5,7 @@ const REFUSED = 'ssh: connect to host 203.0.113.11 port 22: Connection refused';
 const DENIED = 'ubuntu@203.0.113.11: Permission denied (publickey).';
 
 test.each([
-  ['no host answers', TIMEOUT, false, {}, /blocks port 22.*CloudShell/],
+  ['no host answers', TIMEOUT, false, {}, /block port 22.*CloudShell/],
   [
     'the user has named the addresses',
     TIMEOUT,
@@ -51,3 +51,13 @@ describe.each([undefined, 30_000, 119_999])('after a wait of %s ms', (waitedMs) 
     expect(text).not.toMatch(/terminate/i);
   });
 });
+
+test.each([{}, { from: '192.0.2.0/24' }])(
+  'a block by the account is a possible cause too: %j',
+  (plan) => {
+    const failures = [{ name: 'ada', error: TIMEOUT }];
+    expect(explainSsh(failures, false, { hasServed: false, ...plan }, 120_000)).toContain(
+      'Block Public Access',
+    );
+  },
+);

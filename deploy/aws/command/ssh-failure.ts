@@ -37,8 +37,9 @@ function findCause(error: string, othersAnswer: boolean, { from }: Pick<Plan, 'f
   if (error.includes('(publickey'))
     return "The network works, but the login fails. The file ssh-key in the cluster's folder in ~/.relevo/aws must be the original one, with the mode 600.";
   const blocked =
-    'Your network probably blocks port 22, as many campus and office networks do. Use another network, ' +
-    'or make the cluster in AWS CloudShell: see docs/ec2.md#in-a-browser-aws-cloudshell';
+    'Your network may block port 22, as many campus and office networks do. Use another network, ' +
+    'or make the cluster in AWS CloudShell: see docs/ec2.md#in-a-browser-aws-cloudshell\n' +
+    'Or your account blocks it: in the VPC console, see Settings → Block Public Access.';
   return from === undefined
     ? `${blocked}\nIf your network has several public addresses, name them, as in: ${COMMAND} up --from 203.0.113.0/24`
     : `Only ${from} may use ssh. If your address is not in that block, run: ${COMMAND} up --from off\nIf it is: ${blocked}`;

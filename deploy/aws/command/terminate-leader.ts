@@ -149,14 +149,16 @@ async function terminate(cluster: Cluster, leader: string, { orderly }: Options)
   console.log(
     `Terminating the leader ${leader} (${id}) ${orderly ? 'after an orderly' : 'without a'} shutdown ...`,
   );
-  if (orderly) {
-    await cluster.ec2.terminate([id]);
-  } else if (!(await cluster.ec2.cutPower(id))) {
+  if (!orderly) {
+    const result = await cluster.ec2.cutPower(id);
+    if (result === 'done') return;
     console.log(
-      `Your aws command is too old for --skip-os-shutdown, so ${leader} shuts down in order. To see a crash, update it: https://aws.amazon.com/cli`,
+      result === 'old-command'
+        ? `Your aws command is too old for --skip-os-shutdown, so ${leader} shuts down in order. To see a crash, update it: https://aws.amazon.com/cli`
+        : `AWS cannot cut the power of a ${cluster.plan.type}, so ${leader} shuts down in order. To see a crash, use a cluster of a newer type, such as t3.micro.`,
     );
-    await cluster.ec2.terminate([id]);
   }
+  await cluster.ec2.terminate([id]);
 }
 
 /** Returns the name of the leader, or null if there is none or the client does not answer. */

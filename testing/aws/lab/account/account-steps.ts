@@ -81,6 +81,11 @@ const freePlan: Step<Account> = {
   async run(account) {
     await account.setRules({ bootsHosts: false, plan: 'PAID', quota: 5 });
     await account.fails('up </dev/null', /and a client[^]*t2\.micro/);
+    // No zone of this region has t2.micro.
+    await account.fails('up --region eu-north-1', /request-service-quota-increase/);
+    await account.setRules({ bootsHosts: false, plan: 'PAID', quota: 8 });
+    await account.fails('up </dev/null', /no client[^]*4 instances of t3\.micro/);
+    await account.fails('up --type t2.micro </dev/null', /5 instances of t2\.micro/);
     await account.setRules({ bootsHosts: false, plan: 'FREE', quota: 5 });
     await account.fails('up --yes', /request-service-quota-increase .* --desired-value 10/);
     await account.fails('up --yes --type m5.large', /free plan does not allow m5\.large/);
@@ -150,6 +155,35 @@ const ended: Step<Account> = {
       await account.fails('up --yes', /costs nothing now/),
       /still (?:pay|costs)/,
     );
+    await account.succeeds('down --yes');
+    await account.setRules({});
+    return this.shows;
+  },
+};
+
+const lostAnswer: Step<Account> = {
+  name: 'lost-answer',
+  shows:
+    'after an interrupted launch, up makes no second instance, and a new one if the first was terminated',
+  async run(account) {
+    // The plan is then as after Ctrl+C during each launch.
+    const forget = `sed -i '/"instanceId"/d; s/"address": .*/"forgotten": true/' ~/.relevo/aws/*/plan.json`;
+    const launchAgain = async () => {
+      await account.type(forget).succeeded();
+      await launch(account);
+      return account.list();
+    };
+    await account.setRules({ bootsHosts: false, listMs: 6_000 });
+    assert.doesNotMatch(await launch(account), /Waiting for EC2 to end/);
+    await account.setRules({ bootsHosts: false });
+    const [ada, ...others] = await account.list();
+
+    await account.aws(`ec2 terminate-instances --instance-ids ${ada?.id}`);
+    const relaunched = await launchAgain();
+    assert.deepEqual(relaunched.slice(0, -1), others);
+    assert.equal(relaunched.at(-1)?.name, 'ada');
+    assert.deepEqual(await launchAgain(), relaunched);
+
     await account.succeeds('down --yes');
     await account.setRules({});
     return this.shows;
@@ -233,6 +267,7 @@ export const ACCOUNT_STEPS = [
   freePlan,
   fullZone,
   ended,
+  lostAnswer,
   otherRegion,
   stack,
   blockedPort,

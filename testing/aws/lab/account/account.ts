@@ -45,6 +45,8 @@ export interface Rules {
   readonly failingHosts: Readonly<Record<string, string>>;
   /** How many answers to `describe-instances` miss a new instance. */
   readonly missedLists: number;
+  /** How long an answer to `describe-instances` takes. */
+  readonly listMs: number;
   /** What checkip.amazonaws.com answers. */
   readonly ownAddress: string;
   readonly bootsHosts: boolean;
@@ -60,6 +62,7 @@ const USUAL_RULES: Rules = {
   fullZone: null,
   failingHosts: {},
   missedLists: 0,
+  listMs: 0,
   ownAddress: '198.51.100.7',
   bootsHosts: true,
   bootMs: 0,

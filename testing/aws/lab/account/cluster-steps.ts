@@ -128,6 +128,26 @@ const firstTry: Step<Account> = {
   },
 };
 
+const smallQuota: Step<Account> = {
+  name: 'small-quota',
+  shows:
+    'on t2.micro, whose power AWS does not cut, the commands of the README show a handover without a failed request',
+  async run(account) {
+    await account.setRules({ quota: 5 });
+    const terminal = account.type(new Pages().take('command'));
+    await terminal.shows(/5 instances of t2\.micro[^]*Launch them\?/);
+    terminal.answer('y');
+    await terminal.shows(/its instances \(4\) and their data\?/);
+    terminal.answer('y');
+    assert.match(
+      await terminal.succeeded(),
+      /cannot cut the power of a t2\.micro[^]*handed over[^]*OK: no write failed[^]*are equal/,
+    );
+    await account.setRules({});
+    return this.shows;
+  },
+};
+
 const bucket: Step<Account> = {
   name: 'bucket',
   shows: `the user has ${ARCHIVE}, its keys in ~/archive.env, and the security group app`,
@@ -415,6 +435,7 @@ const restore: Step<Account> = {
 
 export const CLUSTER_STEPS = [
   firstTry,
+  smallQuota,
   bucket,
   up,
   users,

@@ -10,6 +10,7 @@ import itertools
 import json
 import logging
 import sys
+import time
 import warnings
 
 from moto.cloudformation.models import cloudformation_backends
@@ -35,6 +36,8 @@ rules = {}
 without_shutdown = set()
 # For each new instance, how many more lists miss it.
 unlisted = {}
+# For each client token, its instance and the answer to its launch.
+launches = {}
 moto = DomainDispatcherApplication(create_backend_app)
 run_instances, terminate_instances, terminate = InstanceResponse.run_instances, InstanceResponse.terminate_instances, Instance.terminate
 describe_instances, start = InstanceResponse.describe_instances, Instance.start
@@ -49,6 +52,12 @@ def vcpus(kind):
 
 
 def checked_run_instances(call):
+    token = call._get_param("ClientToken")
+    if token in launches:
+        instance, answer = launches[token]
+        if instance.state == "terminated":
+            raise EC2ClientError("IdempotentInstanceTerminated", "The client token you have provided is associated with a terminated instance.")
+        return answer
     kind, others = call._get_param("InstanceType"), alive([call.region])
     if rules["plan"] == "FREE" and kind not in FREE_TYPES:
         raise EC2ClientError("InvalidParameterCombination", "The specified instance type is not eligible for Free Tier.")
@@ -60,6 +69,7 @@ def checked_run_instances(call):
         raise EC2ClientError("InsufficientInstanceCapacity", "Insufficient capacity.")
     answer = run_instances(call)
     [instance] = [each for each in alive([call.region]) if each not in others]
+    launches[token] = instance, answer
     unlisted[instance.id] = rules["missedLists"]
     fail_if_ruled(instance, end_termination)
     return answer
@@ -80,6 +90,7 @@ def fail_if_ruled(instance, end):
 
 
 def lagging_describe_instances(call):
+    time.sleep(rules["listMs"] / 1000)
     answer = describe_instances(call)
     answer.result["Reservations"] = [each for each in answer.result["Reservations"] if unlisted.get(each.instances[0].id, 0) <= 0]
     for each in unlisted:
@@ -87,9 +98,12 @@ def lagging_describe_instances(call):
     return answer
 
 
-def noted_terminate_instances(call):
+def checked_terminate_instances(call):
     if call._get_param("SkipOsShutdown"):
-        without_shutdown.update(call._get_param("InstanceIds"))
+        ids = call._get_param("InstanceIds")
+        if any(INSTANCE_TYPES[each.instance_type].get("Hypervisor") == "xen" for each in alive() if each.id in ids):
+            raise EC2ClientError("OperationNotPermitted", "SkipOsShutdown is not supported on Xen instance types")
+        without_shutdown.update(ids)
     return terminate_instances(call)
 
 
@@ -143,7 +157,7 @@ numbers = itertools.count(1)
 elastic_network_interfaces.random_public_ip = lambda: f"203.0.113.{next(numbers)}"
 ServiceQuotasBackend.get_service_quota = lambda *_, **__: {"Value": rules["quota"]}
 InstanceResponse.run_instances = checked_run_instances
-InstanceResponse.terminate_instances = noted_terminate_instances
+InstanceResponse.terminate_instances = checked_terminate_instances
 InstanceResponse.describe_instances = lagging_describe_instances
 Instance.start = checked_start
 Instance.terminate = begin_termination

@@ -25,12 +25,12 @@ export const blockedPort: Step<Account> = {
     await up.shows(/Waiting for the instances to boot/);
     const launchedAt = performance.now();
     await up.shows(
-      /connect to host .* port 22[^]*blocks port 22.*CloudShell[^]*Ctrl\+C is safe[^]*costs money/,
+      /connect to host .* port 22[^]*block port 22.*CloudShell[^]*Ctrl\+C is safe[^]*costs money/,
     );
     const seconds = Math.round((performance.now() - launchedAt) / 1_000);
     up.interrupt();
     await up.ended();
-    await account.fails('client get city', /blocks port 22[^]*still costs money/);
+    await account.fails('client get city', /block port 22[^]*still costs money/);
     await account.succeeds('down --yes');
     await unblock();
     await account.setRules({});

@@ -172,7 +172,11 @@ test('on macOS, a long path below the working directory shows at once whether it
   const start = async () => {
     const child = spawn(process.execPath, ['--input-type=module', '-e', script], { cwd: clone });
     const answer = String(await once(child.stdout, 'data')).trim();
-    return { answer, kill: () => Promise.all([once(child, 'exit'), child.kill('SIGKILL')]) };
+    const kill = async () => {
+      child.kill('SIGKILL');
+      await once(child, 'exit');
+    };
+    return { answer, kill };
   };
 
   const first = await start();

@@ -8,6 +8,13 @@ import type { NodeDisk } from './environment.js';
 
 const RUNBOOK = 'See docs/runbooks.md#copied-disk';
 
+export type OwnAddressConfig = Pick<NodeConfig, 'nodes' | 'nodeId' | 'host' | 'port' | 'peerPort'>;
+
+/** Returns the address at which the other nodes reach this one, as identity.json records it. */
+export function ownAddress(config: OwnAddressConfig): string {
+  return formatNodeAddress(config.nodes.find(({ id }) => id === config.nodeId) ?? config);
+}
+
 /**
  * Writes the node's address to identity.json, and returns the new identity. Throws `StartRefused` if the directory has
  * data from another address, unless MOVED_TO names the new address. Call it before a node with data opens any
@@ -18,8 +25,7 @@ export async function recordAddress(
   disk: NodeDisk,
   { identity, snapshot, entries }: Recovered,
 ): Promise<Identity> {
-  const own = config.nodes.find(({ id }) => id === config.nodeId) ?? config;
-  const address = formatNodeAddress(own);
+  const address = ownAddress(config);
   if (identity.address === address) return identity;
   const hasData = snapshot !== null || entries.length > 0;
   if (hasData && identity.address !== undefined && !config.movedTo?.includes(address))

@@ -1,5 +1,6 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync, readdirSync, renameSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -90,23 +91,30 @@ test('a log that has lost the other files is left to recovery, which advises to 
 });
 
 describe('a node whose data is in the directory ada', () => {
+  const at = (port: number) => ({ host: '127.0.0.1', port, peerPort: port + 10_000 });
+  const ADA = { nodeId: 1, clusterName: 'relevo', ...at(6787), movedTo: null };
   const start =
-    (directory: string, name: string, changes = {}) =>
+    (directory: string, name: string, changes = {}, list?: (directory: string) => string[]) =>
     () => {
       const dataDirectory = path.join(root, directory);
-      refuseMisplacedData({ dataDirectory, name, nodeId: 1, clusterName: 'relevo', ...changes });
+      refuseMisplacedData({ ...ADA, nodes: [], dataDirectory, name, ...changes }, list);
     };
 
-  beforeEach(async () => {
+  async function writeIdentity(address?: string): Promise<void> {
     const ids = { clusterId: 'relevo-0123abcd', nodeId: nodeId(1), storeId: '0123456789abcdef' };
     const identity = { ...ids, format: 1, name: 'ada', voters: [nodeId(1)], askedToLead: false };
+    const bytes = encodeIdentity(address === undefined ? identity : { ...identity, address });
+    await writeFile(path.join(root, 'ada/identity.json'), bytes);
+  }
+
+  beforeEach(async () => {
     await mkdir(path.join(root, 'ada'));
-    await writeFile(path.join(root, 'ada/identity.json'), encodeIdentity(identity));
+    await writeIdentity('127.0.0.1:6787');
   });
 
   test('does not start empty with a new name, or in the parent directory', () => {
-    expect(start('web1', 'web1')).toThrow(/Set DATA_DIR=\S+ada/);
-    expect(start('.', 'ada')).toThrow(/Set DATA_DIR=\S+ada/);
+    expect(start('web1', 'web1')).toThrow(/If that node has stopped, set DATA_DIR=\S+ada/);
+    expect(start('.', 'ada')).toThrow(/set DATA_DIR=\S+ada/);
     expect(start('ada', 'ada')).not.toThrow();
   });
 
@@ -115,22 +123,53 @@ describe('a node whose data is in the directory ada', () => {
     expect(start('web1', 'web1', { clusterName: 'shop' })).not.toThrow();
   });
 
+  test('does not stop a node at another address, unless that node has moved', () => {
+    expect(start('staging', 'staging', at(7787))).not.toThrow();
+    const moved = { ...at(7787), movedTo: ['127.0.0.1:7787'] };
+    expect(start('staging', 'staging', moved)).toThrow(/set DATA_DIR=\S+ada/);
+  });
+
+  test('is found at any address if its directory records none', async () => {
+    await writeIdentity();
+    expect(start('web1', 'web1', at(7787))).toThrow(/set DATA_DIR=\S+ada/);
+  });
+
   test('starts empty in a new DATA_DIR, or after the directory was renamed', async () => {
     expect(start('new', 'ada')).not.toThrow();
     await rename(path.join(root, 'ada'), path.join(root, 'ada.old'));
     expect(start('ada', 'ada')).not.toThrow();
   });
 
-  needs('mkfifo', hasProgram('mkfifo'))('beside another process', () => {
-    test('starts if that process initialises its directory during the search', async () => {
-      await rename(path.join(root, 'ada/identity.json'), path.join(root, 'later.json'));
-      // The search reads this pipe before it looks at ada, and waits until the other process has closed it.
-      await mkdir(path.join(root, 'abe'));
-      execFileSync('mkfifo', ['abe/identity.json'], { cwd: root });
-      const initialise = 'mv later.json ada/identity.json > abe/identity.json';
-      const other = spawn('sh', ['-c', initialise], { cwd: root });
-      expect(start('ada', 'ada')).not.toThrow();
-      expect(await once(other, 'exit')).toEqual([0, null]);
+  test('looks at no other folder', () => {
+    const list = (directory: string): string[] => {
+      throw new Error(`the node has listed ${directory}`);
+    };
+    expect(start('ada', 'ada', {}, list)).not.toThrow();
+  });
+
+  test('starts if another process initialises its directory during the search', async () => {
+    const [file, later] = [path.join(root, 'ada/identity.json'), path.join(root, 'later.json')];
+    await rename(file, later);
+    const listWhileInitialising = (directory: string): string[] => {
+      if (directory === root) renameSync(later, file);
+      return readdirSync(directory);
+    };
+    expect(start('ada', 'ada', {}, listWhileInitialising)).not.toThrow();
+    expect(existsSync(file)).toBe(true);
+  });
+
+  needs('mkfifo', hasProgram('mkfifo'))('behind a named pipe', () => {
+    test('is not read by an empty node', async () => {
+      await rename(path.join(root, 'ada/identity.json'), path.join(root, 'content.json'));
+      execFileSync('mkfifo', ['ada/identity.json'], { cwd: root });
+      // With this writer, a node that reads the pipe fails the test, and does not hang it.
+      const writer = spawn('sh', ['-c', 'cat content.json > ada/identity.json'], { cwd: root });
+      try {
+        expect(start('web1', 'web1')).not.toThrow();
+      } finally {
+        writer.kill();
+        await once(writer, 'exit');
+      }
     });
   });
 });

@@ -9,6 +9,7 @@ import { clusterNameOf } from '#core/identity/cluster-id.js';
 import { DIRECTORY_MODE, type NodeConfig } from '#runtime/config/index.js';
 import { ownerProblem, StartRefused, userName } from '#runtime/lifecycle/index.js';
 import { isLockFile } from '#runtime/lifecycle/lock/record.js';
+import { ownAddress, type OwnAddressConfig } from '../copied-disk.js';
 import { syncDirectory, errorCode } from './file-system.js';
 import process from 'node:process';
 import { CHANGED_FILES, IDENTITY, readIdentity, type Identity } from '#core/storage/index.js';
@@ -52,35 +53,47 @@ export async function makeDataDirectory(directory: string): Promise<string[]> {
 
 /**
  * Throws `StartRefused` if the node would start empty, although its data is nearby: beside `dataDirectory` after a
- * change of NODE_NAME, or inside it if DATA_DIR names the parent. A renamed directory was set aside, and is ignored.
+ * change of NODE_NAME, or inside it if DATA_DIR names the parent. A node that has its own data looks nowhere else.
+ * `list` returns the names in a directory.
  */
-export function refuseMisplacedData(
-  config: Pick<NodeConfig, 'dataDirectory' | 'name' | 'nodeId' | 'clusterName'>,
-): void {
-  const { dataDirectory, name, nodeId, clusterName } = config;
+export function refuseMisplacedData(config: PlaceOfNode, list = listIfReadable): void {
+  const { dataDirectory, name, nodeId } = config;
+  const hasOwnData = (): boolean => existsSync(join(dataDirectory, IDENTITY));
+  if (hasOwnData()) return;
+
   const parents = [
     dataDirectory,
     ...(basename(dataDirectory) === name ? [dirname(dataDirectory)] : []),
   ];
-  const nearby = parents.flatMap((parent) =>
-    listIfReadable(parent).map((each) => join(parent, each)),
-  );
-  const found = nearby.find((directory) => {
-    const identity = identityIn(directory);
-    if (identity?.nodeId !== nodeId || identity.name !== basename(directory)) return false;
-    return clusterNameOf(identity.clusterId) === clusterName;
-  });
-  // Look at the own directory last. Another process may initialise it during the search, which then finds it.
-  if (found === undefined || existsSync(join(dataDirectory, IDENTITY))) return;
+  const nearby = parents.flatMap((parent) => list(parent).map((each) => join(parent, each)));
+  const found = nearby.find((directory) => hasDataOf(config, directory));
+  // Another process may have initialised the own directory during the search, which has then found it.
+  if (found === undefined || hasOwnData()) return;
   throw new StartRefused(
     `DATA_DIR: ${dataDirectory} has no data of a node, but ${found} has that of node ${nodeId}. ` +
-      `Set DATA_DIR=${shellQuote(found)}. To start without that data instead, rename its directory`,
+      `If that node has stopped, set DATA_DIR=${shellQuote(found)}. To start without that data instead, rename its directory`,
   );
 }
 
+/** The settings that say which node this is, and where. */
+type PlaceOfNode = OwnAddressConfig &
+  Pick<NodeConfig, 'dataDirectory' | 'name' | 'clusterName' | 'movedTo'>;
+
+function hasDataOf(config: PlaceOfNode, directory: string): boolean {
+  const identity = identityIn(directory);
+  // A renamed directory was set aside.
+  if (identity?.nodeId !== config.nodeId || identity.name !== basename(directory)) return false;
+  if (clusterNameOf(identity.clusterId) !== config.clusterName) return false;
+  // A node at another address belongs to a second cluster, unless this node has moved from there.
+  const isElsewhere = identity.address !== undefined && identity.address !== ownAddress(config);
+  return !isElsewhere || config.movedTo !== null;
+}
+
 function identityIn(directory: string): Identity | null {
+  const file = join(directory, IDENTITY);
   try {
-    return readIdentity(readFileSync(join(directory, IDENTITY)));
+    // The folder may be anybody's, and a read of a pipe or a device would never end.
+    return statSync(file).isFile() ? readIdentity(readFileSync(file)) : null;
   } catch {
     return null;
   }

@@ -159,7 +159,7 @@ const RELEASE_METHODS: readonly number[] = [
  *   open           the constructor      `close`                              all
  *   finishing      #beginFinishing      lock functions, updates, histories   all
  *   draining       #drain               the calls that have begun            `RELEASE_METHODS`
- *   releasing      #beginReleasing      the release of the locks             `RELEASE_METHODS`
+ *   releasing      #beginReleasing      the locks' release, long answers     `RELEASE_METHODS`
  *   disconnecting  #beginDisconnecting  the end of the session               none: the session refuses them
  *   closed         #becomeClosed                                             none
  */
@@ -204,6 +204,11 @@ export class Calls {
   readonly #connectWaits = new Set<ConnectWait>();
   /** The number of awaited waiters, plus the calls that wait for a login. */
   #awaitedCount = 0;
+  /**
+   * The calls with `onMessage`, including their logins. Their caller sets the pace, and may take longer than `close`
+   * has. They only read, so the locks do not wait for them.
+   */
+  readonly #longAnswers = new Set<Promise<unknown>>();
 
   /** The calls of this turn of the event loop. The session gets these calls as one event, before any other event. */
   #newCalls: NewCall[] = [];
@@ -299,6 +304,17 @@ export class Calls {
     settings: CallSettings,
     convert: (done: Done) => Result,
   ): Promise<Result> {
+    const result = this.#callAsUser(request, settings, convert);
+    if (settings.onMessage === undefined) return result;
+    this.#longAnswers.add(result);
+    return result.finally(() => this.#longAnswers.delete(result));
+  }
+
+  #callAsUser<Result>(
+    request: EncodedRequest,
+    settings: CallSettings,
+    convert: (done: Done) => Result,
+  ): Promise<Result> {
     const login = this.#login;
     if (login === null || settings.caller !== undefined) {
       return this.#enqueueCall(request, settings, convert);
@@ -361,12 +377,13 @@ export class Calls {
   ): Promise<Result> {
     const { timeoutMs, minRevision, requestId, signal, onMessage, caller } = settings;
     if (signal?.aborted) return Promise.reject(notSentError('cancelled', requestId));
-    const isAwaited = this.#hasBegun(settings);
-    if (!isAwaited && !RELEASE_METHODS.includes(request.method))
+    const hasBegun = this.#hasBegun(settings);
+    if (!hasBegun && !RELEASE_METHODS.includes(request.method))
       return Promise.reject(notSentError('closed', requestId));
 
     const callId = (this.#lastCallId += 1);
     const streams = onMessage !== undefined;
+    const isAwaited = hasBegun && !streams;
     const call = {
       callId,
       kind: request.kind,
@@ -483,8 +500,9 @@ export class Calls {
 
   /**
    * Ends the watches. Waits for `work`, during which calls are still allowed, then for the pending calls, and then for
-   * `releaseLocks`. After that it ends the session and the connection. `releaseLocks` may only revoke leases, which can
-   * be kept alive until it has ended. Neither may reject. It aborts when the `timeoutMs` of all its callers has passed.
+   * `releaseLocks`. Calls with `onMessage` come last. After that it ends the session and the connection. `releaseLocks`
+   * may only revoke leases, which can be kept alive until it has ended. Neither may reject. It aborts when the
+   * `timeoutMs` of all its callers has passed.
    */
   async close(
     timeoutMs: number,
@@ -522,6 +540,7 @@ export class Calls {
 
     this.#beginReleasing();
     await releaseLocks();
+    await Promise.allSettled(this.#longAnswers);
 
     this.#beginDisconnecting();
   }

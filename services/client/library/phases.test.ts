@@ -167,6 +167,28 @@ describe.each(Object.entries(CALLS))('%s, which needs several requests', (_, cal
     }));
 });
 
+test('close releases a lock while a range with onPart is slow, and then lets the range finish', async () => {
+  const node = new MemoryNode();
+  let isHeldBack = false;
+  let continueRange = (): void => undefined;
+  const dial: Transport['dial'] = (endpoint, events) => {
+    const link = node.dial(endpoint, events);
+    const send = (requests: Request[]): void => {
+      const names = requests.map(({ method }) => methodWithNumber(method)?.name);
+      if (isHeldBack && names.includes('Range')) continueRange = () => link.send(requests);
+      else link.send(requests);
+      if (names.includes('LeaseRevoke')) setImmediate(() => setImmediate(continueRange));
+    };
+    return { ...link, send };
+  };
+  const relevo = await Relevo.over({ dial }, ['memory']);
+  await relevo.lock('job');
+  isHeldBack = true;
+  const range = relevo.range({ all: true }, { onPart: () => undefined });
+  // The range has seen the store without the key of the lock.
+  await Promise.all([expect(range).resolves.toMatchObject({ count: 0 }), relevo.close()]);
+});
+
 test('close waits for a history, also if it ends the watch of that history', async () => {
   const node = new MemoryNode();
   let closed: Promise<void> | undefined;

@@ -514,7 +514,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
    * Ends the watches and the waits for locks at once, and aborts `lock.signal` of each lock. Then it waits for the
    * functions of `lock`, which may still make calls, and for the calls and updates that have begun. Only then does it
    * release the locks and leaderships, and close the connection. Keep-alives continue until then, and leases from
-   * `lease.grant` stay.
+   * `lease.grant` stay. A range with `onPart` does not delay the release, but may finish before the connection closes.
    *
    * Closing takes at most `timeoutMs` (default 5,000; `Infinity` for no limit). A lock that is not released by then
    * expires after its time to live. If `close` is called several times, the latest deadline applies to all callers.

@@ -1,7 +1,7 @@
 import { METHODS } from '#core/api/methods.js';
 import { encode } from '#core/protobuf/index.js';
-import { NodeRole, Outcome, RequestKind } from '#core/envelope/frames.js';
-import { CLIENT, read, reply, threeNodes, write } from '../testing/bench.js';
+import { emptyRequest, NodeRole, Outcome, RequestKind } from '#core/envelope/frames.js';
+import { CLIENT, codes, read, reply, threeNodes, write } from '../testing/bench.js';
 import { describeRouterReport } from './report-text.js';
 
 const { Put, Range, DescribeCluster } = METHODS;
@@ -160,4 +160,22 @@ test('of thousands of failed writes, the first have lines, and a summary has the
   expect(takeTexts()).toContain(
     'in the last 2 s, further failed requests: 2950 (connection-lost 2950)',
   );
+});
+
+test.each([
+  ['early has no line', 100, []],
+  [
+    'at its deadline has timed out',
+    990,
+    ['get has failed after 990 ms, and changed nothing: cancelled'],
+  ],
+])('a read that its caller cancels %s', (_, afterMs, lines) => {
+  const { bench, takeTexts } = start();
+  bench.request(CLIENT, { ...get(1), timeoutMs: 1_000 });
+  for (const node of [1, 2, 3]) bench.handle({ type: 'node-lost', node });
+  bench.pass(afterMs);
+  takeTexts();
+  bench.request(CLIENT, emptyRequest(1, RequestKind.cancel));
+  expect(takeTexts().filter((text) => text.startsWith('get'))).toEqual(lines);
+  expect(codes(bench.takeAnswers(CLIENT))).toMatchObject([{ id: 1, code: 'cancelled' }]);
 });

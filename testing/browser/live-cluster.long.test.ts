@@ -168,6 +168,20 @@ needsChromium('the dashboard', () => {
       await watched.end();
     });
 
+    test('on a phone, a replay shows its sentence', async () => {
+      const site = await ownSite({ timers: 'shipped' });
+      const watched = await live(site, { viewport: { width: 390, height: 664 } });
+      const { page } = watched;
+      await page.getByText('3 of 3 healthy').waitFor();
+      await watched.press('Kill the leader');
+      await watched.press('Replay the election in slow motion');
+      const sentence = page.locator('.replayed [aria-current=step]');
+      const top = async (): Promise<number> => (await sentence.boundingBox())?.y ?? -1;
+      await until('the sentence is not above the screen', async () => (await top()) >= 0);
+      expect(await top()).toBeLessThan(664 / 2);
+      await watched.end();
+    });
+
     fullSizeTest('steady traffic survives a failover, which can be replayed', async () => {
       const watched = await live(await ownSite({ timers: 'shipped' }));
       const { page } = watched;

@@ -1,4 +1,5 @@
 /** The words beside the picture: who leads, how healthy the cluster is, and what has just happened. */
+import { useEffect, useRef } from 'preact/hooks';
 import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
 import { findLeader } from '../../state/consistent-view.js';
 import { replay } from '../../state/playback.js';
@@ -82,8 +83,11 @@ export function Narration({ status }: { status: ClusterStatus }) {
 export function ReplayNarration() {
   const [state, current] = [playback.peek(), scene.value];
   const told = state.shows === 'replay' ? state.scenes.slice(0, state.sceneIndex + 1) : [];
+  // On a phone, the sentence stands above the picture, and the button that starts the replay below it.
+  const section = useRef<HTMLElement>(null);
+  useEffect(() => section.current?.scrollIntoView({ block: 'nearest' }), []);
   return (
-    <section class="narration replayed" aria-label={t('What happens')}>
+    <section ref={section} class="narration replayed" aria-label={t('What happens')}>
       <ol aria-live="polite">
         {told.map((each, index) => {
           const { text, tone } = tellStep(each.step, nodeName);

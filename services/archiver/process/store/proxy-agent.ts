@@ -55,11 +55,14 @@ class TunnelAgent extends HttpsProxyAgent<string> {
 
 /** As for `aws` and curl, a name in NO_PROXY includes its subdomains. The library matches only the name itself. */
 function isExempt(scheme: string, host: string, port: number): boolean {
-  const names =
-    isIP(host) === 0
-      ? host.split('.').map((_, at, labels) => labels.slice(at).join('.'))
-      : [isIP(host) === 6 ? `[${host}]` : host];
+  const names = isIP(host) === 0 ? domainsOf(host) : [isIP(host) === 6 ? `[${host}]` : host];
   return names.some((name) => getProxyForUrl(`${scheme}://${name}:${port}`) === '');
+}
+
+/** Returns the host and its parent domains, each with and without a final dot, which does not change a name. */
+function domainsOf(host: string): string[] {
+  const labels = host.split('.').filter((label) => label !== '');
+  return labels.map((_, at) => labels.slice(at).join('.')).flatMap((name) => [name, `${name}.`]);
 }
 
 /** The error does not quote the value, which may have a password. */

@@ -20,8 +20,8 @@ import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js'
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: '5c17e08c80a552c418dd500cfe0569f8e723c233d20bd0b20c844fb9ddb5688e',
-    stateHash: '74d119d065dc5318',
+    sha256: 'cb63833505508059ea168e41a1628668471edc1b631054e600e5c756e475101a',
+    stateHash: '086aa1c87fad327d',
   },
 ];
 

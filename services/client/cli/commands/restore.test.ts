@@ -12,6 +12,10 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { REQUEST_BYTES_CEILING } from '#core/api/sizes.js';
+import { backupHead } from '#core/kv/snapshot/backup.js';
+import { keyLine } from '#core/kv/snapshot/state-lines.js';
+import { lineFile } from '#core/storage/snapshot/line-file.js';
 import { shellQuote } from '#core/text/shell-quote.js';
 import { databaseOf, putAt } from '#core/kv/etcd-snapshot/testing/databases.js';
 import { ExitCode } from '../exit-code.js';
@@ -230,6 +234,17 @@ test('a snapshot or a backup in the directory of a node can be restored', async 
     expect(await restoreFrom(join(node, file), 2)).toMatchObject({ exit: 0 });
     rmSync(join(world.userDirectory, 'node-2'), { recursive: true });
   }
+});
+
+test('a backup with a value that no node can hold is refused', async () => {
+  await restore(SNAPSHOT, 1);
+  const header = Buffer.from(`${linesOf(1)[0]}\n`);
+  const pair = { key: 'a', createRevision: 2, modRevision: 2, version: 1, lease: 0 };
+  const lines = [backupHead(2, 1), keyLine({ ...pair, value: 'x'.repeat(REQUEST_BYTES_CEILING) })];
+  const { exit, err } = await restore(Buffer.concat([...lineFile(header, lines)]), 2);
+  expect(err).toContain(`a node holds at most ${REQUEST_BYTES_CEILING}`);
+  expect(exit).toBe(ExitCode.usage);
+  expect(readdirSync(join(world.userDirectory, 'node-2'))).not.toContain('identity.json');
 });
 
 test('a restore of a copy of keys.txt names a command that writes its keys', async () => {

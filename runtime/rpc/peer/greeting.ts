@@ -55,6 +55,8 @@ function isReordered(theirList: string, ourList: string): boolean {
   return theirList !== ourList && sorted(theirList) === sorted(ourList);
 }
 
+const LOOPBACK_ENTRY = /=(?:127\.[\d.]+|localhost|\[::1]):/;
+
 /** Describes how the setting NODES differs between the two nodes. Returns null if both have the same list. */
 function describeListDifference(theirs: PeerGreeting, ours: PeerGreeting): string | null {
   if (theirs.nodeList === ours.nodeList) return null;
@@ -64,7 +66,11 @@ function describeListDifference(theirs: PeerGreeting, ours: PeerGreeting): strin
     ({ nodeList, address, name }) =>
       `${shortenNodeList(nodeList)} on ${address.replace(/:[\d/]+$/, '') || name}`,
   );
-  return `NODES is ${theirList}, but ${ourList}. Use the same list, in the same order, on all hosts`;
+  const hasLoopback = [theirs, ours].some(({ nodeList }) => LOOPBACK_ENTRY.test(nodeList));
+  const move = hasLoopback
+    ? '. If the nodes have different hosts, replace the loopback address, and restart its node with MOVED_TO (docs/operate.md#move-a-node)'
+    : '';
+  return `NODES is ${theirList}, but ${ourList}. Use the same list, in the same order, on all hosts${move}`;
 }
 
 /** Escapes the texts of an unknown peer, so that they can't inject control characters into logs and terminals. */

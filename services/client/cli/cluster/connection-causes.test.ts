@@ -114,3 +114,15 @@ test.each([
     isRefused ? expect.stringContaining('NODES is b,a,c on b, but a,b,c on c.') : null,
   );
 });
+
+test.each([
+  ['127.0.0.1', true],
+  ['localhost', true],
+  ['[::1]', true],
+  ['10.0.127.1', false],
+])('whether the refusal of a node that began at %s names MOVED_TO', (host, isNamed) => {
+  const empty = { ...PeerGreeting.decode(new Uint8Array()), ...PROGRAM };
+  const ours = { ...empty, nodeId: 2, clusterId: 'new', nodeList: '1=a:6787,2=b:6787' };
+  const theirs = { ...empty, nodeId: 1, clusterId: 'old', nodeList: `1=${host}:6787` };
+  expect(greetingMismatch(theirs, ours)?.includes('MOVED_TO')).toBe(isNamed);
+});

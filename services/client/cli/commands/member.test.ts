@@ -138,6 +138,15 @@ describe('add', () => {
     expect(err).toContain('NODE_ID=9\n');
     expect(err).not.toMatch(/install\.sh|NODE_NAME|PLAINTEXT/);
   });
+
+  test('names MOVED_TO if a cluster on one machine gets another host', async () => {
+    members = [member(1, 'ada', { address: '127.0.0.1:6787' })];
+    const local = await world.run('member', 'add', 'bob', '127.0.0.1:6788');
+    expect(local.err).not.toContain('MOVED_TO');
+    const { exit, err } = await world.run('member', 'add', 'cy', '10.0.0.3');
+    expect(exit).toBe(0);
+    expect(err).toMatch(/No other host can reach ada at 127.0.0.1:6787, bob at [^]* MOVED_TO/);
+  });
 });
 
 test('promote waits until the node has the log, and tells after the time limit what is missing', async () => {

@@ -137,11 +137,14 @@ export const token: Parser<string> = {
   parse: (text) => (/^[\w-]{16,200}$/.test(text) ? text : null),
 };
 
+/** Only a shell replaces `~`, `$HOME` and `%HOME%`. A folder with such a name would be dangerous to remove. */
+const SHELL_ABBREVIATION = /^(?:~(?:[/\\]|$)|\$[{\w]|%\w+%)/;
+
 export const path: Parser<string> = {
   expected:
-    'expected the path of a file or a directory; write your home directory in full instead of ~',
-  // Only a shell knows `~`. A node would create a folder with this name, which is dangerous to remove.
-  parse: (text) => (text.includes('\0') || isPem(text) || /^~(?:[/\\]|$)/.test(text) ? null : text),
+    'expected the path of a file or a directory; write it in full, because only a shell replaces ~ or a variable such as $HOME',
+  parse: (text) =>
+    text.includes('\0') || isPem(text) || SHELL_ABBREVIATION.test(text) ? null : text,
 };
 
 export const endpoints: Parser<readonly string[]> = {

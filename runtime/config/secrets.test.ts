@@ -9,6 +9,7 @@ import {
   loadProxyConfig,
   misspeltVariables,
 } from './index.js';
+import * as parsers from './parsers.js';
 import type { SettingTable } from './setting.js';
 import { CLIENT_SETTINGS, NODE_SETTINGS, PROXY_SETTINGS } from './settings/index.js';
 
@@ -59,8 +60,13 @@ test.each<[string, Load, SettingTable]>([
   }
 });
 
-test('a path that begins with ~ is refused, because only a shell knows it', () => {
-  expect(complaintOf(loadClientConfig, ['--cert=~/a.pem'])).toContain('instead of ~');
+test.each(['~/a.pem', '$HOME/a.pem', '${HOME}/a.pem', '%USERPROFILE%\\a.pem'])(
+  'the path %s is refused, because only a shell knows its beginning',
+  (path) => expect(complaintOf(loadClientConfig, [`--cert=${path}`])).toContain('only a shell'),
+);
+
+test.each(['./$HOME', '~a', '100%', '\\\\host\\c$\\data'])('%s is a path', (text) => {
+  expect(parsers.path.parse(text)).toBe(text);
 });
 
 test('the content of a key is no path, which a later error would print', () => {

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
+import { posixTest } from '../jest/needs.js';
 import { packageJson, ROOT, runNode, textOf } from './tree.js';
 
 const TWO_SCREENS = 50;
@@ -63,4 +64,12 @@ test('commands that start together install and build one at a time, also after o
   } finally {
     rmSync(cwd, { recursive: true });
   }
+});
+
+posixTest('a build that may not write its files advises one chown for the whole folder', () => {
+  const pretend = `data:text/javascript,import fs from 'node:fs';import m from 'node:module';
+    fs.mkdirSync=()=>{throw new Error('EACCES: permission denied')};m.syncBuiltinESMExports()`;
+  const { status, output } = runNode(ROOT, '--import', pretend, 'tools/build/setup.js', '--repair');
+  expect(output).toMatch(/EACCES.*\n.*sudo chown -R "\$USER" \.\n$/);
+  expect(status).toBe(2);
 });

@@ -21,6 +21,9 @@ const withTypes = () => process.argv.includes('--types') || hasTypes();
 refuseOldNode();
 setUp().catch((error) => {
   console.error(`relevo: ${error.message}`);
+  // Windows has these codes for a file that is in use.
+  if (process.platform !== 'win32' && /\b(EACCES|EPERM)\b|permission denied/.test(error.message))
+    console.error('If you have used sudo in this folder, run there: sudo chown -R "$USER" .');
   // The status 1 is left to the programs, where it means that a check has failed.
   process.exit(2);
 });

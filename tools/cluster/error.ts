@@ -2,6 +2,8 @@
  * Defines the expected errors of starting and controlling a local cluster. `npm start` prints their message, which says
  * what to do next, without a stack trace.
  */
+import { sep } from 'node:path';
+import { WriteFailed } from '#runtime/lifecycle/atomic-file.js';
 import { ownerProblem } from '#runtime/lifecycle/file-owner.js';
 
 export type ClusterErrorCode =
@@ -42,13 +44,21 @@ const USAGE_CODES: ReadonlySet<ClusterErrorCode> = new Set([
   'wrong-settings',
 ]);
 
-/** Explains an error of the file system about a directory. Returns null for other errors. */
-export function explainFileError(error: unknown): ClusterError | null {
+/**
+ * Explains an error of the file system. Returns null for other errors. Advice about an owner covers all of
+ * `dataDirectory`, because a start with sudo changes the files of every node.
+ */
+export function explainFileError(error: unknown, dataDirectory: string): ClusterError | null {
   if (!(error instanceof Error)) return null;
-  const { code, path } = error as NodeJS.ErrnoException;
+  const cause = error instanceof WriteFailed ? error.cause : error;
+  // A failed write has no path, and the launcher writes only into the data directory.
+  const { code, path = code === 'ENOSPC' ? dataDirectory : undefined } =
+    cause as NodeJS.ErrnoException;
   const reason = FILE_ERROR_REASONS[code ?? ''];
   if (reason === undefined || path === undefined) return null;
-  const explanation = ownerProblem(path, 'write') ?? `${reason}; correct this, and start again.`;
+  const tree = path.startsWith(dataDirectory + sep) ? dataDirectory : path;
+  const explanation =
+    ownerProblem(path, 'write', tree) ?? `${reason}; correct this, and start again.`;
   return new ClusterError('unwritable', `cannot use ${path} (${code}): ${explanation}`);
 }
 

@@ -53,13 +53,14 @@ process.stdout.on('error', () => undefined);
 process.exit(await main());
 
 async function main(): Promise<number> {
+  let dataDirectory = join(process.cwd(), 'data');
   try {
     const options = parseStartOptions(process.argv.slice(2), process.cwd(), (text) => {
       process.stderr.write(escapeLines(text));
     });
     if (options.exercises !== undefined) return await runExercise(options, options.exercises);
     if (options.smoke) return await runSmoke(options);
-    const dataDirectory = options.dataDirectory ?? join(process.cwd(), 'data');
+    dataDirectory = options.dataDirectory ?? dataDirectory;
     return await runCluster({
       ...options,
       dataDirectory,
@@ -68,7 +69,7 @@ async function main(): Promise<number> {
     });
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? ExitCode.ok : ExitCode.usage;
-    const expected = error instanceof ClusterError ? error : explainFileError(error);
+    const expected = error instanceof ClusterError ? error : explainFileError(error, dataDirectory);
     if (expected === null) throw error;
     process.stderr.write(`relevo: ${escapeLines(expected.message)}\n`);
     return expected.isUsage ? ExitCode.usage : ExitCode.negative;

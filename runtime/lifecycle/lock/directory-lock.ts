@@ -6,7 +6,7 @@
  * So a holder that was paused stops acting before another process takes over.
  */
 import { constants } from 'node:fs';
-import { open, type FileHandle } from 'node:fs/promises';
+import { open, rm, type FileHandle } from 'node:fs/promises';
 import type { Server } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
@@ -153,8 +153,16 @@ export class DirectoryLock implements DirectoryClaim {
       socket: livenessServer === null ? null : socket,
       renewals: 0,
     };
-    await writeRecord(file, record);
-    return new DirectoryLock(target, file, livenessServer, record);
+    const lock = new DirectoryLock(target, file, livenessServer, record);
+    try {
+      await writeRecord(file, record);
+    } catch (error) {
+      // The disk may be full. The next start would take a remaining draft for a competitor, and wait.
+      await lock.abandon();
+      await rm(draftPath, { force: true });
+      throw error;
+    }
+    return lock;
   }
 
   isValid(): boolean {

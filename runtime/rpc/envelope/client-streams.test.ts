@@ -106,11 +106,11 @@ test('the process learns of a hang-up as a cancellation, and forgets the connect
 
 test('while the process handles no events, one message is counted and the others stay unread', async () => {
   const questions = new Journal<null>();
-  let isReady = false;
+  let mayServe = false;
   const { session, server, passed } = await connect(PROXY, {
-    isReady: () => {
+    mayServe: () => {
       questions.add(null);
-      return isReady;
+      return mayServe;
     },
   });
   const ids = Array.from({ length: 30 }, (_, at) => at + 1);
@@ -122,6 +122,6 @@ test('while the process handles no events, one message is counted and the others
   expect(memory.bytesOf('requests')).toBeGreaterThan(payload.length);
   expect(memory.bytesOf('requests')).toBeLessThan(8 * payload.length);
   expect(await passed.until(() => true)).toEqual([]);
-  isReady = true;
+  mayServe = true;
   expect((await passed.until((all) => all.length === ids.length)).map(({ id }) => id)).toEqual(ids);
 });

@@ -42,7 +42,7 @@ export interface ClientEvents extends Pick<EnvelopeHandler, 'welcome'> {
     address: string,
   ): void;
   /** Returns false while the process handles no events. The streams are then paused. */
-  isReady?(): boolean;
+  mayServe?(): boolean;
   /** The connection has closed, and none of its requests has a place in the fair queue any more. */
   closed(connectionId: number): void;
   /** How far to trust a caller that claims to be a proxy. With TLS, the server has already verified that claim. */
@@ -187,7 +187,7 @@ export class ClientStreams {
   }
 
   #passHeld(stream: ClientStream): void {
-    if (stream.held.length > 0 && this.#events.isReady?.() !== false) {
+    if (stream.held.length > 0 && this.#events.mayServe?.() !== false) {
       stream.heldBytes = 0;
       stream.admission.receive(stream.held.splice(0));
     }

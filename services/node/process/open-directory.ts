@@ -21,6 +21,7 @@ import {
   refuseMisplacedData,
   rootUserWarning,
 } from './files/data-directory.js';
+import { errorCode } from './files/file-system.js';
 import { createGrpcServers, type Identities } from './grpc-servers.js';
 import { randomBytes } from 'node:crypto';
 import type { TlsIdentity } from '#runtime/tls/index.js';
@@ -88,6 +89,13 @@ export async function recoverDirectory(
 
 function hasNoData(result: RecoveredReplica | Blank | Refusal): result is RecoveredReplica {
   return !('code' in result) && result.snapshot === null && result.entries.length === 0;
+}
+
+/** Names DATA_DIR if its disk is full. This is no `StartRefused`, so that systemd tries again. */
+export function explainFullDisk(error: unknown, directory: string): unknown {
+  if (!['ENOSPC', 'EDQUOT'].includes(errorCode(error))) return error;
+  const text = `DATA_DIR: the disk of ${directory} is full. Free some space there, but delete no file of the node`;
+  return new Error(text, { cause: error });
 }
 
 /** Adds the free space to the message if the disk failed, because a full disk is often the cause. */

@@ -39,7 +39,12 @@ import { Peers } from './peers/peers.js';
 import type { AuditRecord, Network, Ports, ReplicaEvent } from '../ports.js';
 import { Replica, type RecoveredReplica } from '../replica.js';
 import { describeReport } from '../status/report-text.js';
-import { prepareDirectory, explainRefusal, recoverDirectory } from './open-directory.js';
+import {
+  prepareDirectory,
+  explainFullDisk,
+  explainRefusal,
+  recoverDirectory,
+} from './open-directory.js';
 import { explainOtherMembers } from './other-members.js';
 import { openAddressCache } from './peers/address-cache.js';
 import { toReplicaConfig } from './replica-settings.js';
@@ -146,6 +151,8 @@ export async function startNode(config: NodeConfig, options: StartOptions): Prom
       log('warn', 'waits-for-its-data-directory', {
         message: `waits for its data directory: ${message}`,
       }),
+  }).catch((error: unknown) => {
+    throw explainFullDisk(error, config.dataDirectory);
   });
   log('info', 'starts-as-follower', {
     message: `starts as follower, with its files in ${config.dataDirectory}`,
@@ -159,7 +166,7 @@ export async function startNode(config: NodeConfig, options: StartOptions): Prom
     await lock.release();
     throw error instanceof Refused
       ? await explainRefusal(error.refusal, config.dataDirectory)
-      : error;
+      : explainFullDisk(error, config.dataDirectory);
   }
 }
 
@@ -478,7 +485,7 @@ function serveClients(
     }),
     requests: (connection, requests, isProxy, address) =>
       handle({ type: 'requests', connection, isProxy, address, requests }),
-    isReady: () => lock.isValid(),
+    mayServe: () => lock.isValid(),
     closed: (connection) => handle({ type: 'connection-closed', connection }),
   });
 }

@@ -1,4 +1,5 @@
 /** The data directories of real nodes: who may use them, and what happens if their files are changed. */
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
   appendFileSync,
@@ -48,6 +49,7 @@ const MISSING = elsewhereMissing();
 const OTHER_HOST = '127.0.0.2';
 /** Long enough that no timeout ends a request during the pause. Only the lock may stop it. */
 const PATIENT = { DISK_STALL: '60s', REQUEST_TIMEOUT: '60s' };
+const LEADER = join(import.meta.dirname, '../../../dist/services/leader/main.js');
 const WRITER = join(import.meta.dirname, '../../../dist/testing/end-to-end/files/writer.js');
 
 /** Starts the same node a second time, in another container or on another host. */
@@ -94,6 +96,16 @@ const missing = (keys: readonly string[], found: ReadonlySet<string>): string[] 
 
 /** Only one process may use a data directory, through any path, container or host. */
 needs(`namespaces: ${MISSING}`, MISSING === null)('a data directory', () => {
+  test('is on a full disk: a node says so, and leaves nothing that delays its next start', () => {
+    const directory = temporaryDirectory();
+    const script = `mount -t tmpfs -o size=16k none "$0" && { cat /dev/zero > "$0/other"; "$@"; echo "exit $?"; ls "$0"; }`;
+    const node = [process.execPath, LEADER, '--nodes=127.0.0.1:6787', '--data-dir', directory];
+    const [command = '', ...words] = [...launcher({}), 'sh', '-c', script, directory, ...node];
+    const { stdout, stderr } = spawnSync(command, words, { cwd: directory, encoding: 'utf8' });
+    expect(stdout + stderr).toContain(`DATA_DIR: the disk of ${directory} is full`);
+    expect(stdout).toMatch(/exit 1\nother\n$/);
+  });
+
   test('is mounted at another path in another container: the second process is refused', async () => {
     const { cluster, connect } = await ownCluster(ONE_NODE);
     const { process: ada, dataDirectory } = cluster.node('ada');

@@ -140,7 +140,9 @@ needs('script of util-linux', hasScript)('Ctrl+Z under npm', () => {
     const type = await openShell();
     await type('npm start\r', PROMPT);
     await type('set city Li', /city Li/);
-    expect(await type(CTRL_Z, /Stopped/, SHELL)).toContain('The nodes and the proxy keep serving');
+    expect(await type(CTRL_Z, /Stopped/, SHELL)).toMatch(
+      /The nodes and the proxy keep serving\.\s+If no shell has started/,
+    );
 
     expect(await type('npm start\r', /running already/, SHELL)).toContain('npm run client');
     await type('npm start -- --fresh\r', /nothing was deleted/, SHELL);

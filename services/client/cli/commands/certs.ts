@@ -2,10 +2,11 @@
  * `relevo certs` creates and renews a cluster's two certificate authorities (CAs), and a certificate for each process
  * (node, proxy or client). This file parses options and prints; `runtime/tls/authority` issues the certificates.
  */
+import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { RENEWAL_DAYS } from '#core/diagnostics/certificate-expiry.js';
 import type { Certificate, CertificateDirectory, Process } from '#runtime/tls/authority/index.js';
-import { nodeName } from '#runtime/config/index.js';
+import { nodeName, parseNodeAddress } from '#runtime/config/index.js';
 import { ownerProblem } from '#runtime/lifecycle/index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, PreconditionFailed, UsageError } from '../exit-code.js';
@@ -187,7 +188,10 @@ function parseClient(name: string): Process {
 /** Parses `name@host1+host2`. The list of hosts is empty if the text is not valid. */
 function parseNameAndHosts(text: string): Pick<Process, 'name' | 'hosts'> {
   const [, name = '', list = ''] = /^([^@]+)@(.+)$/.exec(text) ?? [];
-  const hosts = list.split('+');
+  // An entry of NODES may have a port, and brackets around an IPv6 address. A certificate names only the host.
+  const hosts = list
+    .split('+')
+    .map((each) => (isIP(each) === 0 ? (parseNodeAddress(each)?.host ?? each) : each));
   const isValid = isName(name) && hosts.every((host) => HOST_PATTERN.test(host));
   return { name, hosts: isValid ? hosts : [] };
 }

@@ -20,6 +20,8 @@ import type { CliEnvironment } from '../environment.js';
  */
 const STATUS_TIMEOUT_MS = 300;
 const HISTORY_LINES = 1_000;
+/** The system ignores Ctrl+Z then, as under `ssh HOST COMMAND` or in a container. */
+const WITHOUT_SHELL = 'If no shell has started this program, it goes on at once.';
 
 export interface PromptOptions {
   /** The word at the start of the prompt. Default: `relevo`. */
@@ -137,7 +139,8 @@ export class Prompt {
   async #suspend(readline: Interface): Promise<void> {
     const { input, output, launcher } = this.#options;
     const services = launcher === undefined ? '' : ' The nodes and the proxy keep serving.';
-    const announce = () => output.write(`^Z\nSuspended; fg returns here.${services}\n`);
+    const announce = () =>
+      output.write(`^Z\nSuspended; fg returns here.${services}\n${WITHOUT_SHELL}\n`);
     await suspendJob(input, announce, () => !this.#isClosed);
     if (!this.#isClosed && (this.#commandAbort === null || this.#isAsking))
       readline.prompt(/* preserveCursor */ true);

@@ -1,7 +1,7 @@
 import { Handover } from './handover.js';
 
 function handsOver({
-  caughtUp = false,
+  hasAppliedOwnTerm = false,
   hasEntries = true,
   failure = null as object | null,
 }): boolean {
@@ -12,7 +12,7 @@ function handsOver({
     applier: { hasEntries },
     transfers: { transferTo: () => ++attempts },
   };
-  new Handover(dependencies as never).checkReplay(caughtUp, 0);
+  new Handover(dependencies as never).checkReplay(hasAppliedOwnTerm, 0);
   return attempts > 0;
 }
 
@@ -21,7 +21,7 @@ test('a leader that catches up hands over to a ready voter', () => {
 });
 
 test.each([
-  ['has applied the entries of earlier terms in this event', { caughtUp: true }],
+  ['has applied the entries of earlier terms in this event', { hasAppliedOwnTerm: true }],
   ['only waits for its first commit', { hasEntries: false }],
   ['has failed, and must not step Raft', { failure: {} }],
 ])('it starts no transfer if it %s', (_, facts) => {

@@ -33,11 +33,12 @@ export class Handover {
   /**
    * Hands over if this node has won an election before it caught up, and another voter is ready. If none is, this node
    * is as good as any. Call it in each event after applying: a leader that has just finished has no reason to go.
-   * `caughtUp`: the entries of earlier terms are applied.
+   * `hasAppliedOwnTerm`: the entries of earlier terms are applied.
    */
-  checkReplay(caughtUp: boolean, now: number): void {
+  checkReplay(hasAppliedOwnTerm: boolean, now: number): void {
     const { ports, raft, health, applier, transfers } = this.#dependencies;
-    if (caughtUp || !health.isCatchingUp || !applier.hasEntries || health.failure !== null) return;
+    if (hasAppliedOwnTerm || !health.isCatchingUp || !applier.hasEntries || health.failure !== null)
+      return;
     if (raft.readyVoters().length === 0) return;
     transfers.transferTo(null, now, () =>
       ports.report({ type: 'decision', phrase: phrase('not-ready-to-lead') }),

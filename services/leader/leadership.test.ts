@@ -17,7 +17,7 @@ test('a new leader expires no lease until it has applied the entries of earlier 
   cluster.isDelayed = ({ from, to, type }) => from === 1 || to === 1 || type === 'append-request';
   cluster.elect(2);
   cluster.settle(300);
-  expect([cluster.node(2).raft.role, cluster.node(2).caughtUp]).toEqual(['leader', false]);
+  expect([cluster.node(2).raft.role, cluster.node(2).hasAppliedOwnTerm]).toEqual(['leader', false]);
 
   cluster.isDelayed = () => false;
   cluster.settle();

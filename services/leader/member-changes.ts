@@ -74,14 +74,14 @@ export class MemberChanges {
     );
   }
 
-  /** Call it after each event while changes wait. `caughtUp`: the entries of earlier terms are applied. */
-  advance(caughtUp: boolean, now: number): void {
+  /** Call it after each event while changes wait. `hasAppliedOwnTerm`: the entries of earlier terms are applied. */
+  advance(hasAppliedOwnTerm: boolean, now: number): void {
     const { writes, requests } = this.#dependencies;
     for (const waiting of writes.memberChanges) {
       if (now >= waiting.expiresAt) {
         const message = 'an earlier change took too long; try again.';
         requests.replies.notDone(waiting.source, 'timeout', message);
-      } else if (!caughtUp || this.#isBusy() || !this.#tryFinish(waiting, now)) return;
+      } else if (!hasAppliedOwnTerm || this.#isBusy() || !this.#tryFinish(waiting, now)) return;
       writes.memberChanges.delete(waiting);
     }
   }

@@ -78,7 +78,7 @@ class Node {
       duties,
       term: 1,
       giveLeaderEvidence: () => undefined,
-      caughtUp: true,
+      hasAppliedOwnTerm: true,
       completeness: { reason: null, knowsRights: true },
       unapplied: 0,
       stopping: false,

@@ -33,7 +33,7 @@ export class Sessions {
 
   /**
    * Opens a session, closes it, or keeps it alive. Returns false if the caller must retry later: the session is
-   * unknown, but this new leader has not applied all entries of earlier terms yet (`caughtUp`).
+   * unknown, but this new leader has not applied all entries of earlier terms yet (`hasAppliedOwnTerm`).
    */
   handle(
     source: WriteSource,
@@ -55,7 +55,7 @@ export class Sessions {
     } else if (context.store.sessionOf(session) !== undefined) {
       this.renew(session, context, now);
       replies.done(source);
-    } else if (context.caughtUp) replies.refused(source, sessionEnded());
+    } else if (context.hasAppliedOwnTerm) replies.refused(source, sessionEnded());
     else return false;
     return true;
   }
@@ -90,13 +90,13 @@ export class Sessions {
   /** Returns a message if another session of this owner would exceed a limit, and otherwise null. */
   #checkLimits(
     owner: string | undefined,
-    { store, caughtUp, unapplied }: RequestContext,
+    { store, hasAppliedOwnTerm, unapplied }: RequestContext,
   ): string | null {
     const { config, proposals } = this.#dependencies;
     const { sessionsMax } = config.bounds ?? CLIENT_BOUNDS;
     // Any entry of an earlier term that is not applied yet may open a session, so all of them count.
     const sessionCount =
-      store.sessionCount + proposals.openingSessions + (caughtUp ? 0 : unapplied);
+      store.sessionCount + proposals.openingSessions + (hasAppliedOwnTerm ? 0 : unapplied);
     if (sessionCount >= sessionsMax) {
       return `the cluster has ${sessionsMax} sessions open, which is its limit`;
     }

@@ -30,7 +30,7 @@ function newLeader(ports = PORTS) {
     duties: null,
     term: 1,
     giveLeaderEvidence: () => undefined,
-    caughtUp: true,
+    hasAppliedOwnTerm: true,
     completeness: { reason: null, knowsRights: true },
     unapplied: 0,
     stopping: false,
@@ -94,8 +94,8 @@ test('a write that waits for a new leader to catch up does not keep that leader 
   writes.throttle.setRate('follower', 1_000_000);
   put(1);
   const resumed: number[] = [];
-  const resume = (caughtUp: boolean, now: number): void =>
-    writes.resume({ ...context, caughtUp }, now, ({ source }) => resumed.push(source.id));
+  const resume = (hasAppliedOwnTerm: boolean, now: number): void =>
+    writes.resume({ ...context, hasAppliedOwnTerm }, now, ({ source }) => resumed.push(source.id));
   resume(false, 1_000);
   expect(resumed).toEqual([]);
   expect(writes.deadline).toBeGreaterThan(1_000);
@@ -110,12 +110,17 @@ describe('before a `Modify`, the leader proposes the expiry of its key', () => {
   function proposalsFor(
     request: ReturnType<typeof encodeRequest>,
     afterMs: number,
-    caughtUp = true,
+    hasAppliedOwnTerm = true,
   ) {
     const { writes, context } = newLeader({ ...PORTS, wallClockMs: () => WRITTEN_MS + afterMs });
     context.store.apply(1, WITH_TTL);
     const source = { connection: CLIENT, id: 1, session: 0, sequence: 0 };
-    writes.accept(source, { ...emptyRequest(1, 0), ...request }, { ...context, caughtUp }, 0);
+    writes.accept(
+      source,
+      { ...emptyRequest(1, 0), ...request },
+      { ...context, hasAppliedOwnTerm },
+      0,
+    );
     return writes.proposals.queued.map(
       (body) => body.kind === 'command' && decodeCommand(body.text),
     );

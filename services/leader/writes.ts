@@ -127,7 +127,7 @@ export class Writes {
 
   /** Handles a write, a login, or a request about a session. This node must be the leader. */
   accept(source: WriteSource, request: Request, context: RequestContext, now: number): void {
-    if (!context.caughtUp && dependsOnLogins(request, context))
+    if (!context.hasAppliedOwnTerm && dependsOnLogins(request, context))
       this.#postpone(source, request, now);
     else if (request.kind === RequestKind.write) this.#acceptWrite(source, request, context, now);
     else this.#acceptLoginOrSession(source, request, context, now);
@@ -163,10 +163,13 @@ export class Writes {
    * A `Modify` treats a due key as missing. So that key is deleted first, or watchers would miss its expiry, and its
    * version would count on. A leader that has not caught up does not know which keys are due.
    */
-  #expireKeyFirst({ operation, timeMs }: Write, { store, caughtUp }: RequestContext): void {
+  #expireKeyFirst(
+    { operation, timeMs }: Write,
+    { store, hasAppliedOwnTerm }: RequestContext,
+  ): void {
     if (operation.kind !== 'modify' || timeMs === undefined) return;
     const { key } = operation;
-    if (!caughtUp || store.isKeyDue(key, timeMs))
+    if (!hasAppliedOwnTerm || store.isKeyDue(key, timeMs))
       this.proposals.addOwnCommand({ kind: 'expire-key', key, timeMs });
   }
 
@@ -247,7 +250,7 @@ export class Writes {
   resume(context: RequestContext, now: number, handle: (write: WaitingWrite) => void): void {
     this.#rejectExpired(now);
 
-    if (!context.caughtUp) {
+    if (!context.hasAppliedOwnTerm) {
       this.#waitsForLog = true;
       this.throttle.pause(now);
       return;
@@ -507,7 +510,7 @@ export class Writes {
   checkNoneIsReady(context: RequestContext): void {
     const rule = 'a node does not sleep while a write can continue';
     check(rule, this.proposals.queued.length === 0);
-    if (context.caughtUp && !this.#isWindowFull(context))
+    if (context.hasAppliedOwnTerm && !this.#isWindowFull(context))
       check(rule, this.deadline <= this.throttle.nextTurnAt);
   }
 

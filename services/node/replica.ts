@@ -337,7 +337,7 @@ export class Replica {
    * Whether this node has applied an entry of the current term. A leader has then also applied all entries that earlier
    * leaders committed.
    */
-  get caughtUp(): boolean {
+  get hasAppliedOwnTerm(): boolean {
     return this.raft.entryTerm(logIndex(this.store.appliedIndex)) === this.raft.term;
   }
 
@@ -445,7 +445,7 @@ export class Replica {
   }
 
   #requestContext(): RequestContext {
-    const { store, caughtUp } = this;
+    const { store, hasAppliedOwnTerm } = this;
     return {
       role: this.raft.role,
       leader: this.raft.leader,
@@ -453,10 +453,10 @@ export class Replica {
       giveLeaderEvidence: this.#giveLeaderEvidence,
       store,
       duties: this.#leadership.duties,
-      caughtUp,
+      hasAppliedOwnTerm,
       completeness: this.completeness,
       unapplied: this.raft.lastIndex - store.appliedIndex,
-      isDiskBehind: this.#isDiskBehind(caughtUp),
+      isDiskBehind: this.#isDiskBehind(hasAppliedOwnTerm),
       stopping: this.#health.isStopping,
       failure: this.#health.failure,
       divergence: this.#health.divergence,
@@ -473,8 +473,9 @@ export class Replica {
    *
    * The window also misses the entries of earlier terms, which a leader has until it has caught up.
    */
-  #isDiskBehind(caughtUp: boolean): boolean {
-    const hasEntriesOutsideWindow = this.raft.durableIndex < this.store.appliedIndex || !caughtUp;
+  #isDiskBehind(hasAppliedOwnTerm: boolean): boolean {
+    const hasEntriesOutsideWindow =
+      this.raft.durableIndex < this.store.appliedIndex || !hasAppliedOwnTerm;
     return hasEntriesOutsideWindow && this.storage.cachedLogBytes > memoryOf(this.#config).log / 2;
   }
 
@@ -645,10 +646,10 @@ export class Replica {
     if (hasEntries) this.#applyCommitted();
     const durable = this.#health.failure === null ? this.#acknowledgements.takeDelayed() : null;
     if (durable !== null) this.#onLogDurable(durable);
-    this.#handover.checkReplay(this.caughtUp, now);
+    this.#handover.checkReplay(this.hasAppliedOwnTerm, now);
 
     // These steps and the reads wait for applied entries.
-    if (writes.memberChanges.size > 0) this.#memberChanges.advance(this.caughtUp, now);
+    if (writes.memberChanges.size > 0) this.#memberChanges.advance(this.hasAppliedOwnTerm, now);
     if (writes.hasPostponed) this.#requests.resumePostponed(this.#requestContext(), now);
     const mayHaveGarbage = hasEntries || this.store.history.hasWork || now >= this.#health.checkAt;
     const isCompacting = mayHaveGarbage && this.#freeMemory();
@@ -750,7 +751,7 @@ export class Replica {
 
     const hasAdvanced =
       this.#health.isCatchingUp &&
-      this.#health.checkCatchUp(this.store.appliedIndex, this.caughtUp, this.#now);
+      this.#health.checkCatchUp(this.store.appliedIndex, this.hasAppliedOwnTerm, this.#now);
     if (isDue || hasAdvanced) this.#publish();
   }
 

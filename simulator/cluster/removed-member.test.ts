@@ -73,7 +73,7 @@ test('a new node waits until it is added, and stops when it is removed as a lear
   pass(3_000);
   change('add-learner', spare);
   pass(3_000);
-  expect([spare.incarnation, replicaOf(spare).caughtUp]).toEqual([1, true]);
+  expect([spare.incarnation, replicaOf(spare).hasAppliedOwnTerm]).toEqual([1, true]);
   change('remove', spare);
   until(() => !spare.isUp);
 });

@@ -27,7 +27,7 @@ test('writes wait, applying pauses, and no promise of the cluster breaks', () =>
       const { appliedIndex, isApplying } = store;
       const debt = store.history.snapshotOverheadBytes;
       super.handle(...parameters);
-      if (this.throttle.size > 0 && this.caughtUp)
+      if (this.throttle.size > 0 && this.hasAppliedOwnTerm)
         seen.add(this.throttle.rates.snapshot < Infinity ? 'rate' : 'window');
       const isFull = Math.min(debt, store.history.snapshotOverheadBytes) > MEMORY.snapshots;
       if (!isFull || isApplying) return;

@@ -211,7 +211,7 @@ async function withRescueAdvice(
   { connections, signal }: CommandContext,
 ): Promise<unknown> {
   if (!(error instanceof RelevoError) || error.outcome !== 'not-done') return error;
-  const reason = error.message.replace(/; nothing happened: .*/, '');
+  const { reason } = error;
   if (error.code === 'no-leader' && settings.user !== null) {
     return new StatusUnavailable(
       `${reason}\nA login with a password needs a leader. To save the data that a node still has, run on its host: relevo recover DATA_DIR backup.jsonl`,

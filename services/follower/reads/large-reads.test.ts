@@ -73,7 +73,7 @@ class Bench {
       duties: null,
       term: 1,
       giveLeaderEvidence: () => undefined,
-      caughtUp: true,
+      hasAppliedOwnTerm: true,
       completeness: { reason: null, knowsRights: true },
       unapplied: 0,
       stopping: false,
@@ -107,7 +107,7 @@ class Bench {
   /** Whether there may be more to answer at once. */
   settle(now: number): boolean {
     const hasMore = this.handler.reads.answer(
-      { store: this.#context.store, duties: null, caughtUp: true },
+      { store: this.#context.store, duties: null, hasAppliedOwnTerm: true },
       now,
     );
     this.handler.endEvent(now);

@@ -52,7 +52,7 @@ const ANSWER_BYTES_MAX = 256 * 1024;
 /** After this much work for replies in one event, further ranges are also sent in parts. */
 const EVENT_UNITS_MAX = unitsOf(8 * 1024 * 1024);
 
-type AnswerContext = Pick<RequestContext, 'store' | 'duties' | 'caughtUp' | 'cluster'>;
+type AnswerContext = Pick<RequestContext, 'store' | 'duties' | 'hasAppliedOwnTerm' | 'cluster'>;
 
 export class ReadHandler {
   readonly #config: ReplicaConfig;
@@ -438,7 +438,7 @@ export class ReadHandler {
   }
 
   #answerQuery(read: WaitingRead, query: Query, context: AnswerContext, now: number): void {
-    const { store, caughtUp, cluster } = context;
+    const { store, hasAppliedOwnTerm, cluster } = context;
     const isForLeader = needsLeader(query);
     const duties = isForLeader ? context.duties : null;
     if (isForLeader && duties === null) {
@@ -453,7 +453,7 @@ export class ReadHandler {
     const audit = (): void => this.#audit(read, null, store);
 
     // An entry of an earlier term that a new leader has not applied yet may end a lease.
-    if (isForLeader && !caughtUp) {
+    if (isForLeader && !hasAppliedOwnTerm) {
       this.#postponed.push(read);
       return;
     }

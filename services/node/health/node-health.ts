@@ -2,8 +2,15 @@
  * Decides whether this node is healthy, or which of the problems in `problems.ts` it has. `Replica` runs the check
  * periodically and publishes the result. Proxies, readiness probes and metrics all use this one definition.
  *
- * It also decides whether the node is *ready* to lead, which the leader needs to know when it hands over. Unlike
- * health, that does not end when the node loses its leader or lags under load.
+ * It also tracks the way back of a node that has started, or that gets a snapshot. Each stage needs the one before it:
+ *
+ *   stage      in the code          means                                        allows
+ *   complete   `completeness`       its state lacks no old keys or users         stale reads, checks of permissions
+ *   caught up  not `isCatchingUp`   it has applied all that is committed         to count as healthy
+ *   ready      `isReady`            its disk works, and it is not stopping       to get a handover
+ *
+ * Unlike health, a stage does not end when the node loses its leader or lags under load. `Replica.hasAppliedOwnTerm` is
+ * no stage: it becomes false in each election, until the first entry of the new term is applied.
  */
 import { type NodeId, type Raft, isQuorum } from '#core/raft/index.js';
 import { STATE_INTERVAL_MS } from '#core/envelope/frames.js';
@@ -151,22 +158,22 @@ export class NodeHealth {
 
   /**
    * Updates `completeness` and `isCatchingUp`, and returns true if either has advanced. Call it after each event while
-   * `isCatchingUp`. `caughtUp`: an entry of this term is applied.
+   * `isCatchingUp`. `hasAppliedOwnTerm`: an entry of this term is applied.
    */
-  checkCatchUp(appliedIndex: number, caughtUp: boolean, now: number): boolean {
-    const hasBecomeComplete = this.#checkCompleteness(caughtUp, now);
+  checkCatchUp(appliedIndex: number, hasAppliedOwnTerm: boolean, now: number): boolean {
+    const hasBecomeComplete = this.#checkCompleteness(hasAppliedOwnTerm, now);
     // A leader that has applied the entries of earlier terms serves, even if its own writes leave it no pause.
     const isCurrent =
-      this.#raft.role === 'leader' ? caughtUp : appliedIndex >= this.#raft.commitIndex;
+      this.#raft.role === 'leader' ? hasAppliedOwnTerm : appliedIndex >= this.#raft.commitIndex;
     this.#isCatchingUp = this.completeness.reason !== null || !isCurrent;
     return hasBecomeComplete || !this.#isCatchingUp;
   }
 
-  #checkCompleteness(caughtUp: boolean, now: number): boolean {
+  #checkCompleteness(hasAppliedOwnTerm: boolean, now: number): boolean {
     const problem = this.contactProblem;
     const hasLeaderContact =
       this.#failure === null && (problem === null || problem.code === 'behind');
-    const progress = this.contact.isConfirmed && caughtUp ? 'current' : 'behind';
+    const progress = this.contact.isConfirmed && hasAppliedOwnTerm ? 'current' : 'behind';
     return this.completeness.update(hasLeaderContact ? progress : 'none', now);
   }
 

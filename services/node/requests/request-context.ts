@@ -22,7 +22,7 @@ export interface RequestContext {
   /** The leader's deadlines and schedules, or null if this node does not lead. */
   readonly duties: LeaderDuties | null;
   /** Whether this node has applied an entry of its term. A leader then has all entries of earlier terms. */
-  readonly caughtUp: boolean;
+  readonly hasAppliedOwnTerm: boolean;
   /** The number of entries in the log that are not applied yet. */
   readonly unapplied: number;
   /**

@@ -48,7 +48,7 @@ class Bench {
     duties: null,
     term: 1,
     giveLeaderEvidence: () => undefined,
-    caughtUp: true,
+    hasAppliedOwnTerm: true,
     completeness: { reason: null, knowsRights: true },
     unapplied: 0,
     stopping: false,
@@ -113,7 +113,7 @@ class Bench {
 
   /** All entries from before the election are applied. */
   catchUp(): void {
-    this.context = { ...this.context, caughtUp: true };
+    this.context = { ...this.context, hasAppliedOwnTerm: true };
     this.handler.resumePostponed(this.context, 0);
   }
 
@@ -220,7 +220,10 @@ describe('what clients make a node hold is bounded, and one more is told which b
   });
 
   test('a leader that has yet to apply what was before it counts all of that', () => {
-    const bench = new Bench({ sessionsMax: 10 }, { ...leads, caughtUp: false, unapplied: 10 });
+    const bench = new Bench(
+      { sessionsMax: 10 },
+      { ...leads, hasAppliedOwnTerm: false, unapplied: 10 },
+    );
     bench.ask(RequestKind.openSession, 1);
     bench.settle(0);
     expect(bench.refused).toEqual([[1, 'too-many-sessions']]);
@@ -300,7 +303,7 @@ describe('leases', () => {
 
   test('a new leader answers when it has applied the entries of earlier terms', () => {
     const duties = new LeaderDuties(LEADER, 0);
-    const bench = new Bench({}, { role: 'leader', duties, caughtUp: false });
+    const bench = new Bench({}, { role: 'leader', duties, hasAppliedOwnTerm: false });
     bench.ask(RequestKind.leaderRead, 1, messageOf('LeaseKeepAlive', { ID: 7 }));
     bench.handler.reads.confirmBatch(bench.handler.reads.closeBatch() ?? 0, 0);
     bench.settle(0);
@@ -308,7 +311,11 @@ describe('leases', () => {
   });
 
   test('a keep-alive that is postponed again in the event of its retry gets a new pause', () => {
-    const answering = { store: new Store(), duties: new LeaderDuties(LEADER, 0), caughtUp: false };
+    const answering = {
+      store: new Store(),
+      duties: new LeaderDuties(LEADER, 0),
+      hasAppliedOwnTerm: false,
+    };
     const bench = new Bench({}, { role: 'leader', ...answering });
     const { reads } = bench.handler;
     bench.ask(RequestKind.leaderRead, 1, messageOf('LeaseKeepAlive', { ID: 7 }));
@@ -320,13 +327,22 @@ describe('leases', () => {
     }
   });
 
+  test('a failed node serves a stale read, but does not wait for a newer revision', () => {
+    const bench = new Bench({}, { failure: { code: 'disk-full', message: '' } });
+    bench.ask(RequestKind.staleRead, 1, READ);
+    bench.ask(RequestKind.staleRead, 2, { ...READ, minRevision: 5 });
+    bench.settle(0);
+    expect(bench.replies).toHaveLength(2);
+    expect(bench.refused).toEqual([[2, 'no-follower']]);
+  });
+
   test('a node that leads no more sends its callers on', () => {
     const bench = leader(new Store());
     const message = messageOf('ListLeases', {});
     bench.ask(RequestKind.leaderRead, 1, message);
     const question = bench.handler.reads.closeBatch() ?? 0;
     bench.handler.reads.confirmBatch(question, 0);
-    bench.handler.reads.answer({ store: new Store(), duties: null, caughtUp: true }, 1);
+    bench.handler.reads.answer({ store: new Store(), duties: null, hasAppliedOwnTerm: true }, 1);
     bench.handler.endEvent(1);
     expect(bench.refused).toEqual([[1, 'not-leader']]);
   });
@@ -356,7 +372,7 @@ describe('a new leader that does not know yet who is logged in', () => {
   const message = messageOf('Put', { key: 'k', value: 'v' });
 
   function newLeader(): Bench {
-    const bench = new Bench({}, { role: 'leader', caughtUp: false, unapplied: 1 });
+    const bench = new Bench({}, { role: 'leader', hasAppliedOwnTerm: false, unapplied: 1 });
     for (const id of [1, 2]) bench.ask(RequestKind.write, id, { ...message, caller });
     bench.settle(0);
     expect([bench.replies, bench.handler.writes.proposals.queued, bench.handler.waiting]).toEqual([

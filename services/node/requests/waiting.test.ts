@@ -48,7 +48,7 @@ const WAITS = {
     send(PUT, request);
   },
   'a write for the rights of earlier terms'(request) {
-    node.assume({ caughtUp: false, completeness: { reason: null, knowsRights: false } });
+    node.assume({ hasAppliedOwnTerm: false, completeness: { reason: null, knowsRights: false } });
     send(PUT, request);
   },
   'a forwarded write for its answer'(request) {

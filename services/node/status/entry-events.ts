@@ -58,9 +58,9 @@ export class EntryEvents {
   /** Call it after the messages of the same step are sent. `showsKeys`: authentication is known to be disabled. */
   onAppended(entries: readonly Entry[], showsKeys: boolean, now: number): void {
     this.#limiter.tick(now);
-    const isCatchingUp = (entries[LATE_ENTRIES_MAX]?.index ?? Infinity) <= this.#raft.commitIndex;
+    const areLate = (entries[LATE_ENTRIES_MAX]?.index ?? Infinity) <= this.#raft.commitIndex;
     for (const entry of entries) {
-      if (isCatchingUp) {
+      if (areLate) {
         this.#limiter.count('late', now, 'late');
         continue;
       }

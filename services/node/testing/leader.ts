@@ -67,7 +67,7 @@ export class LoneLeader {
       duties: this.duties,
       term: 1,
       giveLeaderEvidence: () => undefined,
-      caughtUp: true,
+      hasAppliedOwnTerm: true,
       completeness: { reason: null, knowsRights: true },
       unapplied,
       stopping: false,

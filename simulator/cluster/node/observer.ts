@@ -192,9 +192,9 @@ export class NodeObserver implements NodeWatch {
     if (this.world.writesInFlight()) this.world.count('leader change with writes in flight');
   }
 
-  private countShortages({ store, throttle, caughtUp }: Replica): void {
+  private countShortages({ store, throttle, hasAppliedOwnTerm }: Replica): void {
     if (store.areKeysDropped) this.world.count('keys dropped for a snapshot');
-    if (throttle.size === 0 || !caughtUp) return;
+    if (throttle.size === 0 || !hasAppliedOwnTerm) return;
     const isLimited = Math.min(throttle.rates.snapshot, throttle.rates.follower) < Infinity;
     this.world.count(`writes wait for the ${isLimited ? 'rate' : 'window'}`);
   }

@@ -138,7 +138,7 @@ class World {
     for (const node of this.#nodes.values()) {
       if (node.waiting === 0) continue;
       node.tick(this.#context(), this.now);
-      node.reads.answer({ store: this.#store, duties: null, caughtUp: true }, this.now);
+      node.reads.answer({ store: this.#store, duties: null, hasAppliedOwnTerm: true }, this.now);
       node.endEvent(this.now);
       node.reads.checkInvariants(this.now);
     }
@@ -235,7 +235,7 @@ class World {
       duties: null,
       term: 1,
       giveLeaderEvidence: () => undefined,
-      caughtUp: true,
+      hasAppliedOwnTerm: true,
       completeness: { reason: null, knowsRights: true },
       unapplied: 0,
       stopping: false,

@@ -131,8 +131,8 @@ export const PROMISE_EDITS: readonly Edit[] = [
   {
     name: 'a write overwrites a due key that was not deleted',
     file: 'services/leader/writes.ts',
-    right: '!caughtUp || store.isKeyDue(key, timeMs)',
-    wrong: '!caughtUp',
+    right: '!hasAppliedOwnTerm || store.isKeyDue(key, timeMs)',
+    wrong: '!hasAppliedOwnTerm',
     symptom: 'has expired without a deletion',
     course: COUNTERS,
   },

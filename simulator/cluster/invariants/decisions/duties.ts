@@ -26,7 +26,7 @@ interface Basis {
   readonly lastIndex: LogIndex;
   /** It includes an entry that is partly applied. */
   readonly begunIndex: number;
-  readonly caughtUp: boolean;
+  readonly hasAppliedOwnTerm: boolean;
   readonly revision: number;
   readonly isHistoryLarge: boolean;
   /** The learners that were not added as future voters. */
@@ -61,7 +61,7 @@ export class DutyDecisions {
     return {
       lastIndex: raft.lastIndex,
       begunIndex: store.appliedIndex + (store.isApplying ? 1 : 0),
-      caughtUp: this.replica.caughtUp,
+      hasAppliedOwnTerm: this.replica.hasAppliedOwnTerm,
       revision: store.revision,
       isHistoryLarge: outgrowsFreeMemory || historyBytes > this.config.leader.history.bytesMax,
       plainLearners: raft.membership.learners.filter(
@@ -158,7 +158,7 @@ export class DutyDecisions {
     this.compactedRevision = target;
   }
 
-  private judgeMarker(index: number, { begunIndex, caughtUp }: Basis, now: number): void {
+  private judgeMarker(index: number, { begunIndex, hasAppliedOwnTerm }: Basis, now: number): void {
     const { entriesMax, bytesMax, quietMs } = this.config.leader.snapshot;
     const log = this.committed.slice(0, begunIndex);
     const sinceMarker = log.slice(log.findLastIndex(({ body }) => body.kind === 'snapshot') + 1);
@@ -172,7 +172,7 @@ export class DutyDecisions {
 
     this.justify('a leader proposes one snapshot at a time', this.markerIndex <= begunIndex);
     // A new leader may take the marker of an earlier term for its own. It then stays one marker ahead for a while.
-    if (caughtUp && this.previousMarkerIndex <= begunIndex) this.markerIndex = index;
+    if (hasAppliedOwnTerm && this.previousMarkerIndex <= begunIndex) this.markerIndex = index;
     this.previousMarkerIndex = index;
   }
 

@@ -162,20 +162,17 @@ test('of thousands of failed writes, the first have lines, and a summary has the
   );
 });
 
-test.each([
-  ['early has no line', 100, []],
-  [
-    'at its deadline has timed out',
-    990,
-    ['get has failed after 990 ms, and changed nothing: cancelled'],
-  ],
-])('a read that its caller cancels %s', (_, afterMs, lines) => {
+test('a read that its caller cancels has no line, but one that times out has', () => {
   const { bench, takeTexts } = start();
-  bench.request(CLIENT, { ...get(1), timeoutMs: 1_000 });
+  bench.request(CLIENT, { ...get(1), timeoutMs: 1_000 }, { ...get(2), timeoutMs: 1_000 });
   for (const node of [1, 2, 3]) bench.handle({ type: 'node-lost', node });
-  bench.pass(afterMs);
-  takeTexts();
   bench.request(CLIENT, emptyRequest(1, RequestKind.cancel));
-  expect(takeTexts().filter((text) => text.startsWith('get'))).toEqual(lines);
-  expect(codes(bench.takeAnswers(CLIENT))).toMatchObject([{ id: 1, code: 'cancelled' }]);
+  bench.pass(1_000);
+  expect(codes(bench.takeAnswers(CLIENT))).toMatchObject([
+    { id: 1, code: 'cancelled' },
+    { id: 2, code: 'no-leader' },
+  ]);
+  expect(takeTexts().filter((text) => text.startsWith('get'))).toEqual([
+    'get has failed after 1000 ms, and changed nothing: no-leader',
+  ]);
 });

@@ -182,7 +182,8 @@ export class ClientCalls {
     else {
       countSettled(this.metrics[type], reply.outcome, ms);
       if (reply.outcome === Outcome.ok) this.#events.onServed(pending, reply, now, from);
-      else if (!isWithdrawn(pending, reply, now)) this.#events.onFailed(request, reply, ms, now);
+      // The caller has chosen to cancel. A timeout has its own code, and comes before the caller's deadline.
+      else if (reply.code !== 'cancelled') this.#events.onFailed(request, reply, ms, now);
     }
     if (request.inProxySession === true) this.proxySession.recordResult(pending, reply);
     if (client.connection.kind !== 'proxy-session') this.reply(client.connection, reply);
@@ -217,15 +218,4 @@ export class ClientCalls {
     this.#lastBatch = [];
     for (const [connection, batch] of batches) this.#ports.toClient(connection, batch);
   }
-}
-
-/** A cancellation in this last part of a request's time counts as its timeout. */
-const TIMEOUT_SHARE = 0.1;
-
-/**
- * Whether the caller has cancelled the request by choice, which is no failure. A gRPC client also cancels a call when
- * its deadline passes, and that can arrive a little before the proxy's own timer fires.
- */
-function isWithdrawn({ arrivedAt, deadline }: PendingRequest, reply: Reply, now: number): boolean {
-  return reply.code === 'cancelled' && deadline - now > TIMEOUT_SHARE * (deadline - arrivedAt);
 }

@@ -5,6 +5,9 @@ import type { ClientKind, Mix } from './load/plan.js';
 /** `over-etcd`: Relevo's proxies in front of etcd. */
 export const SYSTEMS = ['relevo', 'over-etcd', 'etcd'] as const;
 
+/** The kinds of traffic in etcd's robustness tests. */
+export type RobustnessTraffic = 'etcd' | 'kubernetes';
+
 export type Settings = Readonly<Record<string, string>>;
 
 /**
@@ -36,6 +39,8 @@ export interface Case<Fault extends string = string, Check extends string = stri
 
   /** One process for each entry. Empty: the case has no recorded load. */
   readonly clients: readonly ClientKind[];
+  /** etcd's robustness tests send this traffic, and judge its answers. They need the store to themselves. */
+  readonly robustness: RobustnessTraffic | null;
   readonly mix: Mix;
   /** Calls per second, of all clients together. */
   readonly rate: number;

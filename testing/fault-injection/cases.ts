@@ -52,6 +52,7 @@ const DEFAULTS: Omit<Row, 'about' | 'faults'> = {
   etcd: process.env['ETCD'] ?? 'etcd',
   needs: [],
   clients: ['relevo'],
+  robustness: null,
   mix: WRITERS,
   rate: 1_200,
   warmUp: 0,
@@ -101,6 +102,19 @@ const OVER_ETCD: Omit<Row, 'about'> = {
     'kill-proxy',
   ],
   checks: [...CORRECT, 'revisions', 'no-failed-call'],
+};
+
+const ROBUSTNESS: Omit<Row, 'about' | 'robustness'> = {
+  ...DEFAULTS,
+  proxies: TWO_PROXIES,
+  // Nodes which were away then need a snapshot transfer.
+  settings: { SNAPSHOT_ENTRIES: '500', QUIET_SNAPSHOT: '2s' },
+  clients: [],
+  warmUp: 2,
+  faults: ['kill', 'freeze', 'partition', 'kill-leader', 'freeze-leader', 'isolate-leader'],
+  lanes: 1,
+  needsEveryFault: true,
+  checks: [],
 };
 
 export const CASES = {
@@ -263,6 +277,16 @@ export const CASES = {
   nemesis: {
     ...NEMESIS,
     about: 'every kind of fault, several at once, with both kinds of clients',
+  },
+  'robustness-etcd': {
+    ...ROBUSTNESS,
+    about: "etcd's robustness tests judge puts, deletes, transactions, leases and watches",
+    robustness: 'etcd',
+  },
+  'robustness-kubernetes': {
+    ...ROBUSTNESS,
+    about: "etcd's robustness tests judge traffic like that of Kubernetes",
+    robustness: 'kubernetes',
   },
   'over-etcd': { ...OVER_ETCD, about: 'no call fails while the leader of etcd or a proxy fails' },
   'etcd-resets': {

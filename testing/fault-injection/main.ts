@@ -4,7 +4,7 @@
  */
 import process from 'node:process';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { GO_FOR_HARNESS } from '../etcd/clients/clients.js';
+import { GO_FOR_HARNESS, GO_FOR_ROBUSTNESS } from '../etcd/clients/clients.js';
 import { prepare } from '../etcd/clients/program.js';
 import { SYSTEMS } from './case.js';
 import { adaptedToSystem, CASES, type Row } from './cases.js';
@@ -57,7 +57,8 @@ async function main(name: string, row: Row): Promise<number> {
       console.error(`NOT RUN: ${missing.join('; ')}`);
       return NOT_RUN;
     }
-    const obstacle = needs.has('go') ? await prepare(GO_FOR_HARNESS) : null;
+    const kit = row.robustness === null ? GO_FOR_HARNESS : GO_FOR_ROBUSTNESS;
+    const obstacle = needs.has('go') ? await prepare(kit) : null;
     if (obstacle !== null) {
       if (!obstacle.isMissing) throw new Error(obstacle.text);
       console.error(`NOT RUN: it needs etcd's Go client: ${obstacle.text.replaceAll('\n', ' ')}`);

@@ -10,6 +10,7 @@ import { injectFaults } from './faults/schedule.js';
 import { Hardware } from './hosts/hardware.js';
 import { Load } from './load/load.js';
 import { monotonicMs } from './load/record.js';
+import { startRobustness } from './load/robustness.js';
 import { MemoryMonitor } from './report/memory-monitor.js';
 import { report } from './report/statistics.js';
 import { REPOSITORY } from './repository.js';
@@ -68,6 +69,7 @@ async function exercise(row: Row, system: System): Promise<Evidence> {
   for (const fault of faultsOf(row)) await fault.prepare?.(system, row);
   const startMs = monotonicMs();
   await load.start();
+  const endRobustness = row.robustness && (await startRobustness(row.robustness, system));
   await pause(row.warmUp * 1_000);
   const events = await injectFaults({ row, system, load, problems }, row, random.fork());
   const healedMs = monotonicMs();
@@ -75,6 +77,7 @@ async function exercise(row: Row, system: System): Promise<Evidence> {
   const recoveredMs = monotonicMs() - healedMs;
   if (row.lanes > 0) await pause(CALM_MS);
   await load.stop();
+  if (endRobustness !== null) problems.push(...(await endRobustness()));
   const endMs = monotonicMs();
   // A proxy may still hold a write whose caller has given up.
   await Promise.all(system.proxies.map((proxy) => proxy.stop()));

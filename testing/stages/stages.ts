@@ -129,6 +129,10 @@ const BESIDE_ETCD = [
 const FAULTS = [
   faults('nemesis', '--seconds 180 --seed $SEED --rate 1000'),
   faults('calibration', '--seconds 30 --rate 400 --seed $SEED'),
+  stage(
+    'robustness',
+    `${PROGRAM} faults robustness-etcd --seed $SEED && ${PROGRAM} faults robustness-kubernetes --seed $SEED`,
+  ),
   faults('series', '--runs 1'),
   faults(
     'vanish',

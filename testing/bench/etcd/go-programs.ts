@@ -11,6 +11,7 @@ const built = (name: string): string =>
 export const GO_CROWD = built('crowd');
 export const GO_HARNESS = built('harness');
 export const GO_LARGE = built('large');
+export const GO_ROBUSTNESS = built('robustness');
 export const GO_STM = built('stm');
 export const GO_TENANTS = built('tenants');
 /** The installed etcd, if no newer one was built. */

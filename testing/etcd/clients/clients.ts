@@ -40,6 +40,11 @@ export const GO_FOR_HARNESS: Kit = {
   download: 'go list -deps ./harness',
   build: `${GO_BUILD} ./harness`,
 };
+export const GO_FOR_ROBUSTNESS: Kit = {
+  ...GO,
+  download: 'go list -deps ./robustness',
+  build: `${GO_BUILD} ./robustness`,
+};
 export const GO_FOR_STM: Kit = {
   ...GO,
   download: 'go list -deps ./stm',

@@ -75,5 +75,5 @@ export function faultsOf({ firstFaults, faults, lastFaults }: Case<FaultName>): 
 
 export function needsOf(row: Case<FaultName>): ReadonlySet<Need> {
   const all = new Set([...row.needs, ...faultsOf(row).flatMap(({ needs = [] }) => needs)]);
-  return row.clients.includes('etcd-go') ? all.add('go') : all;
+  return row.clients.includes('etcd-go') || row.robustness !== null ? all.add('go') : all;
 }

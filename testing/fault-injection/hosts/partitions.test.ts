@@ -80,6 +80,11 @@ describe('partitions', () => {
     expect(shapesFor(HOSTS)).toEqual(SHAPES);
   });
 
+  test('without hosts of clients no shape cuts them off, which would be no fault', () => {
+    const hosts = planHosts({ nodes: 3, proxies: 2, clients: 0 });
+    expect(shapesFor(hosts)).toEqual(SHAPES.filter((shape) => shape !== 'clients-from-proxy'));
+  });
+
   test('the same seed gives the same partition', () => {
     for (const shape of SHAPES) expect(shaped(shape, 7)).toEqual(shaped(shape, 7));
   });

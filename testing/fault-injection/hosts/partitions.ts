@@ -28,10 +28,12 @@ export const SHAPES = [
 ] as const;
 export type Shape = (typeof SHAPES)[number];
 
-/** Some shapes need proxies. */
+/** Some shapes need hosts of proxies, or of clients. */
 export function shapesFor(hosts: readonly Host[]): readonly Shape[] {
-  const hasProxies = hosts.some(({ role }) => role === 'proxy');
-  return hasProxies ? SHAPES : SHAPES.filter((shape) => !shape.includes('prox'));
+  const missing = (['proxy', 'client'] as const).filter((role) =>
+    hosts.every((host) => host.role !== role),
+  );
+  return SHAPES.filter((shape) => !missing.some((role) => shape.includes(role)));
 }
 
 /** `leader`: its name, or null if it is not known. */

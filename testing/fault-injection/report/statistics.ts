@@ -55,10 +55,11 @@ export function report(result: Result): void {
 function summaryOf({ evidence: { row, calls, events, recoveredMs }, violations }: Result): string {
   const count = (outcome: RecordedCall['outcome']): number =>
     calls.filter((call) => call.outcome === outcome).length;
+  const writes = calls.filter(isAcknowledgedWrite).length;
+  const load = `${count('ok')} calls answered (${writes} writes), ${count('none')} not done, ${count('unknown')} unknown; `;
   return (
-    `${count('ok')} calls answered (${calls.filter(isAcknowledgedWrite).length} writes), ${count('none')} not done, ` +
-    `${count('unknown')} unknown; ${events.length} faults, ready ${Math.round(recoveredMs)} ms after the last; ` +
-    `checks: ${row.checks.join(', ') || 'those of the faults'}; ${violations.length} violations`
+    `${row.clients.length === 0 ? '' : load}${events.length} faults, ready ${Math.round(recoveredMs)} ms after the last; ` +
+    `checks: ${row.checks.join(', ') || 'those of the case'}; ${violations.length} violations`
   );
 }
 

@@ -19,7 +19,9 @@ export type Load = {
 } & Pace;
 
 /** Each caller sends a request when it has its last response. With an interval, requests do not wait for responses. */
-type Pace = { readonly callers: number } | { readonly intervalMs: number };
+type Pace =
+  | { readonly callers: number }
+  | { readonly intervalMs: number; readonly timeoutMs: number };
 
 /** A program with its arguments. */
 export type CommandLine = readonly [program: string, ...args: string[]];

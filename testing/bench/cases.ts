@@ -22,7 +22,7 @@ const OBJECTS = { keys: 10_000, valueBytes: 2 * KIB };
 const LARGE = { keys: 1_000, valueBytes: 64 * KIB };
 const LEASES = { keys: 100_000, valueBytes: 0 };
 /** A light load with few keys to prepare, because the failure detector waits longer after an overload. */
-const STEADY_PUTS = { kind: 'put', keys: 10, valueBytes: 100, intervalMs: 5 };
+const STEADY_PUTS = { kind: 'put', keys: 10, valueBytes: 100, intervalMs: 5, timeoutMs: 3_000 };
 
 export const DEFAULT_CASES = 'kill,put1,get1,put,get,node-put,node-get';
 
@@ -178,7 +178,7 @@ export const CASES: readonly Case[] = [
   {
     name: 'idle',
     title: 'one put a second',
-    load: { kind: 'put', ...SMALL, keys: 1, intervalMs: 1_000 },
+    load: { kind: 'put', ...SMALL, keys: 1, intervalMs: 1_000, timeoutMs: 30_000 },
     seconds: 10,
   },
   {

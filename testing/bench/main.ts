@@ -17,7 +17,7 @@ import { HOW_TO_BUILD, NEWEST_ETCD } from './etcd/go-programs.js';
 import { measureCase } from './measurement.js';
 import { measureReplay } from './replay.js';
 import { formatReport } from './report.js';
-import { isOnlyEtcd, needsEtcd, prepareSystem, type System } from './systems.js';
+import { isOnlyEtcd, needsEtcd, prepareSystem, systemsOf, type System } from './systems.js';
 
 interface Options {
   readonly cases: readonly Case[];
@@ -39,9 +39,11 @@ Systems:
   .             three nodes and a proxy of the working tree
   COMMIT        the same of a commit, branch or tag
   etcd          three members of etcd
+  etcd:30/150   the same, with this heartbeat and election timeout in ms
   grpc-proxy    etcd's own proxy in front of etcd
   proxy:COMMIT  the proxy of a commit, or of ".", in front of etcd
 Settings follow a commit after commas: HEAD,LOG_LEVEL=debug
+In a failover, etcd also runs as etcd:30/150 and as etcd:10/50.
 
 ${wrapAnsi(`Cases: ${CASES.map(({ name }) => name).join(', ')}`, HELP_COLUMNS)}
 The cases node-* use the commit's library, or npm's etcd3. All others use
@@ -78,7 +80,7 @@ async function compare(names: readonly string[], options: Options): Promise<void
   const missing = delay === undefined ? [] : missingFor(new Set(['network', 'delay']), null);
   if (missing.length > 0) refuse(missing.join('; '));
   const versions = checkTools(names.some(needsEtcd) ? etcd : null);
-  const systems = names.map((name) => prepareSystem(name, etcd));
+  const prepared = new Map(names.map((name) => [name, prepareSystem(name, etcd)]));
   const goProgram = buildCallers();
   const needsEtcd3 = names.some(isOnlyEtcd) && cases.some(({ isNodeProgram }) => isNodeProgram);
   const etcd3 = needsEtcd3 ? installEtcd3() : '';
@@ -98,20 +100,21 @@ async function compare(names: readonly string[], options: Options): Promise<void
     // After an error, the directory stays for its logs.
     const directory = mkdtempSync(join(RESULTS, 'data-'));
     const measure = each.isReplay === true ? measureReplay : measureCase;
+    const compared = systemsOf(each, names);
     const samples = await measure(each, {
-      systems,
+      systems: compared.map((name) => prepared.get(name) ?? prepareSystem(name, etcd)),
       callersFor: each.isNodeProgram === true ? nodeCallers : goCallers,
       directory,
       rounds,
       turnMs: 1_000 * (seconds ?? each.seconds ?? TURN_SECONDS),
       warmUpMs: 1_000 * warmUp,
     });
-    console.log(formatReport(names, samples));
+    console.log(formatReport(compared, samples));
     rmSync(directory, { recursive: true, maxRetries: 3 });
     // During a fault, etcd is expected to fail requests. Its proxy also refuses each RangeStream.
     // And STM fails if its second read reaches a member that does not have the revision of the first yet.
     const mayEtcdFail = each.fault !== undefined || ['stream', 'stm'].includes(each.load.kind);
-    const checked = samples.filter((_, at) => !mayEtcdFail || !isOnlyEtcd(names[at] ?? ''));
+    const checked = samples.filter((_, at) => !mayEtcdFail || !isOnlyEtcd(compared[at] ?? ''));
     if (checked.flat().some(({ failed }) => failed > 0)) process.exitCode = 1;
   }
   relay?.stop();

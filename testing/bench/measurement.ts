@@ -24,8 +24,8 @@ export interface Plan {
 /** A cluster counts as cold for this long after its load has begun. */
 const COLD_MS = 3_000;
 const RAMP_MS = 200;
-/** The shortest measurement of a failover. It begins `RAMP_MS` before the fault. */
-const FAILOVER_MS = 800;
+/** The load goes on for this long after a fault. etcd's default timeouts may need two elections of up to 2 s. */
+const AFTER_FAULT_MS = 5_000;
 export const TIMEOUT_MS = 120_000;
 const IDLE_SAMPLE_MS = 200;
 /** A system is idle if it uses less than this share of a core. */
@@ -109,7 +109,7 @@ async function measureLoad(system: System, callers: Callers, turnMs: number): Pr
   };
 }
 
-/** The fault comes after `turnMs` of load. The load goes on until a put succeeds again. */
+/** The fault comes after `turnMs` of load. The measurement begins `RAMP_MS` before it. */
 async function measureFailover(
   system: System,
   callers: Callers,
@@ -123,7 +123,7 @@ async function measureFailover(
     else leader.pause();
   };
   const [{ pauseMs, failed }] = await Promise.all([
-    callers.run(turnMs - RAMP_MS, FAILOVER_MS),
+    callers.run(turnMs - RAMP_MS, RAMP_MS + AFTER_FAULT_MS),
     injectFault(),
   ]);
   if (fault === 'freeze') await leader.kill();

@@ -45,6 +45,7 @@ export function formatReport(
   for (const { name, label, isCompared } of METRICS) {
     const columns = samples.map((rounds) => rounds.map((sample) => sample[name] ?? NaN));
     rows.push([label, ...columns.map((values) => formatNumber(quartiles(values).median))]);
+    if (name === 'pauseMs') rows.push(['  range', ...columns.map(formatRange)]);
     for (const [baseline, baselineName] of isCompared ? baselines : []) {
       const ratios = columns.map((values, at) =>
         at === baseline ? '' : formatRatio(compareRounds(values, columns[baseline] ?? [])),
@@ -67,6 +68,11 @@ export function formatReport(
     ...rows.filter(([, ...cells]) => cells.some((cell) => cell !== '')),
     ['failed requests', ...failures.map(String)],
   ]);
+}
+
+function formatRange(values: readonly number[]): string {
+  const ends = [Math.min(...values), Math.max(...values)].map(formatNumber);
+  return ends.includes('') ? '' : ends.join(' to ');
 }
 
 function formatRatio({ low, median, high }: Quartiles): string {

@@ -5,6 +5,7 @@ import type { Relevo } from '#services/client/index.js';
 import { ClusterProcess, type Cluster } from '#tools/cluster/index.js';
 import { choosePort } from '#tools/cluster/ports.js';
 import { buildCommit } from './builds.js';
+import type { Case } from './cases.js';
 import { EtcdCluster, untilItAnswers } from './etcd/etcd-cluster.js';
 import { proxyFor } from './etcd/etcd-proxy.js';
 import { sumOfMetric } from './metrics.js';
@@ -34,14 +35,32 @@ type Settings = Readonly<Record<string, string>>;
 
 const PROXY = 'proxy:';
 
+/** `etcd`, or `etcd:HEARTBEAT/ELECTION` with its timeouts in ms. */
+const ETCD = /^etcd(?::(\d+)\/(\d+))?$/;
+/** etcd's defaults are 100 and 1,000 ms. They would decide its pause, and they are easy to change. */
+const TUNED_ETCD = ['etcd:30/150', 'etcd:10/50'];
+
 /** Whether the system has no process of Relevo. */
-export const isOnlyEtcd = (name: string): boolean => name === 'etcd' || name === 'grpc-proxy';
+export const isOnlyEtcd = (name: string): boolean => ETCD.test(name) || name === 'grpc-proxy';
+
+/** Returns the systems that a case compares. In a failover, etcd also runs with short timeouts. */
+export function systemsOf({ fault }: Pick<Case, 'fault'>, names: readonly string[]): string[] {
+  const addsTuned = (fault === 'kill' || fault === 'freeze') && names.includes('etcd');
+  return [...new Set([...names, ...(addsTuned ? TUNED_ETCD : [])])];
+}
 
 export const needsEtcd = (name: string): boolean => isOnlyEtcd(name) || name.startsWith(PROXY);
 
 /** Builds the system that a name of the command line describes. `etcd` is the path of etcd's program. */
 export function prepareSystem(name: string, etcd: string): StartSystem {
-  if (name === 'etcd') return async (directory) => etcdSystem(await startEtcd(etcd, directory));
+  const [isEtcd, heartbeatMs, electionMs] = ETCD.exec(name) ?? [];
+  if (isEtcd !== undefined) {
+    const flags =
+      heartbeatMs === undefined
+        ? []
+        : [`--heartbeat-interval=${heartbeatMs}`, `--election-timeout=${electionMs}`];
+    return async (directory) => etcdSystem(await startEtcd(etcd, directory, flags));
+  }
   if (name === 'grpc-proxy')
     return async (directory) => startGrpcProxy(await startEtcd(etcd, directory));
   const [revision = '', ...assignments] = name.replace(PROXY, '').split(',');
@@ -87,8 +106,13 @@ async function startRelevo(
   };
 }
 
-function startEtcd(program: string, directory: string): Promise<EtcdCluster> {
-  return EtcdCluster.start(directory, String(EtcdCluster.installed(program)), { program });
+function startEtcd(
+  program: string,
+  directory: string,
+  flags: readonly string[] = [],
+): Promise<EtcdCluster> {
+  const version = String(EtcdCluster.installed(program));
+  return EtcdCluster.start(directory, version, { program, flags: () => flags });
 }
 
 function etcdSystem(etcd: EtcdCluster): System {

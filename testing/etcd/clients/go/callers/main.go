@@ -28,6 +28,8 @@ type task struct {
 	Clients int
 	// If it is set, an operation starts at this interval, and there are no callers.
 	IntervalMs float64
+	// The timeout of each operation that starts at an interval.
+	TimeoutMs float64
 	// The load runs for RampMs before it is measured.
 	RampMs, MeasureMs float64
 }
@@ -80,7 +82,7 @@ func run(work load, given task) map[string]any {
 		callers.Go(func() { beside.loop(ctx, work.beside, 0, begin, end) })
 	}
 	if given.IntervalMs > 0 {
-		measured.pace(ctx, work.measured, time.Duration(given.IntervalMs)*time.Millisecond, begin, end)
+		measured.pace(ctx, work.measured, given, begin, end)
 	}
 	callers.Wait()
 	result := measured.result(given.MeasureMs)
@@ -109,31 +111,22 @@ func (t *tally) loop(ctx context.Context, work operation, caller int, begin, end
 	}
 }
 
-// Starts operations without waiting for earlier ones, which may hang at a frozen server. It goes on until an operation
-// that started after the end succeeds, so it measures a pause in full. Then it cancels the rest.
-func (t *tally) pace(ctx context.Context, work operation, interval time.Duration, begin, end time.Time) {
-	running, stop := context.WithCancel(ctx)
-	defer stop()
+// Starts operations until the end, without waiting for earlier ones, which may hang at a frozen server. Then it lets
+// each reach its answer or its timeout.
+func (t *tally) pace(ctx context.Context, work operation, given task, begin, end time.Time) {
 	var calls sync.WaitGroup
-	for ticks := time.Tick(interval); ; {
-		select {
-		case <-ticks:
-		case <-running.Done():
-			calls.Wait()
-			check(ctx.Err())
-			return
-		}
+	ticks := time.Tick(time.Duration(given.IntervalMs) * time.Millisecond)
+	for (<-ticks).Before(end) {
 		calls.Go(func() {
+			limited, cancel := context.WithTimeout(ctx, time.Duration(given.TimeoutMs)*time.Millisecond)
+			defer cancel()
 			start := time.Now()
-			err := work(running, 0, int(lastNumber.Add(1)))
-			if running.Err() == nil {
-				t.record(err, start, begin, end)
-			}
-			if err == nil && start.After(end) {
-				stop()
-			}
+			t.record(work(limited, 0, int(lastNumber.Add(1))), start, begin, end)
 		})
 	}
+	calls.Wait()
+	// A pause that outlasts the load counts until the end.
+	t.pause = max(t.pause, end.Sub(t.lastSuccess))
 }
 
 // Counts an operation that has just ended.

@@ -21,6 +21,7 @@ import {
   refuseMisplacedData,
   rootUserWarning,
 } from './files/data-directory.js';
+import { ownAddress } from './copied-disk.js';
 import { errorCode } from './files/file-system.js';
 import { createGrpcServers, type Identities } from './grpc-servers.js';
 import { randomBytes } from 'node:crypto';
@@ -77,7 +78,8 @@ export async function recoverDirectory(
     const storeId = randomBytes(8).toString('hex');
     const identity = { ...cluster, format: 1, nodeId: id, name, storeId, askedToLead: false };
     const vote = { term: 0, votedFor: null } as RecoveredReplica['vote'];
-    await disk.runStart(Storage.initialise(identity, vote));
+    // With the address from the first moment, a second cluster in this folder never takes the directory for its own.
+    await disk.runStart(Storage.initialise({ ...identity, address: ownAddress(config) }, vote));
     if (cluster.clusterId !== config.clusterId)
       log('info', 'joins-a-cluster', { message: `joins the cluster ${cluster.clusterId}` });
     result = await recover();
@@ -91,11 +93,12 @@ function hasNoData(result: RecoveredReplica | Blank | Refusal): result is Recove
   return !('code' in result) && result.snapshot === null && result.entries.length === 0;
 }
 
-/** Names DATA_DIR if its disk is full. This is no `StartRefused`, so that systemd tries again. */
+/** Turns the error of a full disk into a `StartRefused` that names DATA_DIR. Returns any other error unchanged. */
 export function explainFullDisk(error: unknown, directory: string): unknown {
   if (!['ENOSPC', 'EDQUOT'].includes(errorCode(error))) return error;
-  const text = `DATA_DIR: the disk of ${directory} is full. Free some space there, but delete no file of the node`;
-  return new Error(text, { cause: error });
+  return new StartRefused(
+    `DATA_DIR: the disk of ${directory} is full. Free some space there, but delete no file of the node`,
+  );
 }
 
 /** Adds the free space to the message if the disk failed, because a full disk is often the cause. */

@@ -103,7 +103,8 @@ needs(`namespaces: ${MISSING}`, MISSING === null)('a data directory', () => {
     const [command = '', ...words] = [...launcher({}), 'sh', '-c', script, directory, ...node];
     const { stdout, stderr } = spawnSync(command, words, { cwd: directory, encoding: 'utf8' });
     expect(stdout + stderr).toContain(`DATA_DIR: the disk of ${directory} is full`);
-    expect(stdout).toMatch(/exit 1\nother\n$/);
+    expect(stdout + stderr).not.toContain('stack');
+    expect(stdout).toMatch(/exit 2\nother\n$/);
   });
 
   test('is mounted at another path in another container: the second process is refused', async () => {

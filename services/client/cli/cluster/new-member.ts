@@ -115,20 +115,19 @@ export function joinInstructions(
   const steps = [...(hasTls ? [certificateStep] : []), startStep, promoteStep];
   const label = name || `node ${id}`;
   const numbered = steps.map((lines, index) => `${index + 1}. ${lines.join('\n')}\n`);
-  return `${label} is a learner now: it does not vote yet.\n${loopbackWarning(list)}${numbered.join('')}`;
+  const warning = isLocal || address === '' ? '' : loopbackWarning(list);
+  return `${label} is a learner now: it does not vote yet.\n${warning}${numbered.join('')}`;
 }
 
-/** Returns an empty text unless the members have both loopback addresses and others. */
+/** Returns an empty text unless a member has a loopback address, which a new host would take for its own. */
 function loopbackWarning({ members }: MemberList): string {
-  const addressed = members.filter(({ address }) => address !== '');
-  const local = addressed.filter(({ address }) =>
-    isLoopback(parseNodeAddress(address)?.host ?? ''),
-  );
-  if (local.length === 0 || local.length === addressed.length) return '';
+  const local = members.filter(({ address }) => isLoopback(parseNodeAddress(address)?.host ?? ''));
+  if (local.length === 0) return '';
   const names = local.map(({ name, id, address }) => `${name || id} at ${address}`).join(', ');
   return (
     `No other host can reach ${names}. If the nodes have different hosts, first restart each such node with\n` +
-    'the address of its host in NODES and in MOVED_TO (docs/operate.md#move-a-node). Then repeat this command.\n'
+    'the address of its host in NODES and in MOVED_TO, and each proxy with the new NODES. All of them then need\n' +
+    'TLS or PLAINTEXT=all (docs/operate.md#move-a-node). Then repeat this command.\n'
   );
 }
 

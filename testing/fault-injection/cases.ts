@@ -107,8 +107,8 @@ const OVER_ETCD: Omit<Row, 'about'> = {
 const ROBUSTNESS: Omit<Row, 'about' | 'robustness'> = {
   ...DEFAULTS,
   proxies: TWO_PROXIES,
-  // Nodes which were away then need a snapshot transfer.
-  settings: { SNAPSHOT_ENTRIES: '500', QUIET_SNAPSHOT: '2s' },
+  // Nodes which were away then need a snapshot transfer. etcd's tests have the same interval for progress.
+  settings: { SNAPSHOT_ENTRIES: '500', QUIET_SNAPSHOT: '2s', WATCH_PROGRESS_INTERVAL: '100ms' },
   clients: [],
   warmUp: 2,
   faults: ['kill', 'freeze', 'partition', 'kill-leader', 'freeze-leader', 'isolate-leader'],

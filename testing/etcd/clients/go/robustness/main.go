@@ -37,17 +37,21 @@ const timeout = 2 * time.Second
 // The time for all that follows the traffic, except the validation.
 const endTimeout = 2 * time.Minute
 
+// Only this program's two lines go here. etcd's validation prints its differences to os.Stdout.
+var output = os.Stdout
+
 func main() {
 	log.SetFlags(0)
+	os.Stdout = os.Stderr
 	if len(os.Args) != 3 || kinds[os.Args[1]] == nil {
 		log.Fatal("usage: robustness etcd|kubernetes ENDPOINTS")
 	}
-	kind, endpoints := kinds[os.Args[1]], strings.Split(os.Args[2], ",")
+	kind, endpoints := os.Args[1], strings.Split(os.Args[2], ",")
 	traffic.RequestTimeout, traffic.WatchTimeout = timeout, timeout
 	logger := must(zap.NewDevelopment(zap.AddStacktrace(zap.FatalLevel)))
 
-	reports, revisions := record(logger, kind, endpoints)
-	check(json.NewEncoder(os.Stdout).Encode(judge(logger, kind, reports, revisions)))
+	reports, revisions := record(logger, kinds[kind], endpoints)
+	check(json.NewEncoder(output).Encode(judge(logger, kind, reports, revisions)))
 }
 
 // Runs the traffic until the input ends. Returns what each client has seen, and all revisions of the store.
@@ -69,7 +73,7 @@ func record(logger *zap.Logger, kind traffic.Traffic, endpoints []string) ([]rep
 	startTraffic(ctx, logger, kind, endpoints, clients, &loops, finish)
 	compactor := must(clients.NewClient(endpoints))
 	loops.Go(func() { compact(ctx, compactor, history, finish) })
-	fmt.Println("the traffic runs")
+	fmt.Fprintln(output, "the traffic runs")
 
 	must(io.Copy(io.Discard, os.Stdin))
 	watchdog := time.AfterFunc(endTimeout, func() { log.Fatal("a request or a watch has not reached its end") })
@@ -130,8 +134,8 @@ func compact(ctx context.Context, compactor *client.RecordingClient, history *hi
 func describe(reports []report.ClientReport, revisions []revision) string {
 	requests := traffic.CalculateStats(reports, 0, math.MaxInt64)
 	watches := traffic.CalculateWatchStats(reports, 0, math.MaxInt64)
-	return fmt.Sprintf("%d operations answered, %d failed, %d revisions, %d watches with %d events",
-		requests.Successes, requests.Failures, len(revisions), watches.Requests, watches.Events)
+	return fmt.Sprintf("%d operations answered, %d failed, %d revisions, %d watches with %d events and %d progress notices",
+		requests.Successes, requests.Failures, len(revisions), watches.Requests, watches.Events, watches.ProgressNotifies)
 }
 
 func check(err error) {

@@ -8,7 +8,6 @@ import (
 
 	"go.etcd.io/etcd/tests/v3/robustness/model"
 	"go.etcd.io/etcd/tests/v3/robustness/report"
-	"go.etcd.io/etcd/tests/v3/robustness/traffic"
 	"go.etcd.io/etcd/tests/v3/robustness/validate"
 	"go.uber.org/zap"
 )
@@ -25,9 +24,10 @@ type verdict struct {
 	Problems []string `json:"problems"`
 }
 
-// Validates the reports. As the control, it validates them again with one stale read, which must fail.
-func judge(logger *zap.Logger, kind traffic.Traffic, reports []report.ClientReport, revisions []revision) verdict {
-	config := validate.Config{ExpectRevisionUnique: kind.ExpectUniqueRevision()}
+// Validates the reports. As controls, it then falsifies them, and the validation must fail. That shows that the
+// checks had something to judge.
+func judge(logger *zap.Logger, kind string, reports []report.ClientReport, revisions []revision) verdict {
+	config := validate.Config{ExpectRevisionUnique: kinds[kind].ExpectUniqueRevision()}
 	persisted := persistedRequests(revisions, reports)
 	result := validate.ValidateAndReturnVisualize(logger, config, reports, persisted, validationTimeout)
 	if result.Linearization.Status == validate.Failure {
@@ -47,12 +47,47 @@ func judge(logger *zap.Logger, kind traffic.Traffic, reports []report.ClientRepo
 	expect("watch", result.Watch, validate.Success)
 	expect("serializable", result.Serializable, validate.Success)
 
-	if !slices.ContainsFunc(reports, makeOneReadStale) {
-		judged.Problems = append(judged.Problems, "no client has read the same range before and after its own write")
+	logger.Info("The controls follow. They must find differences.")
+	control := func(falsify func(report.ClientReport) bool) validate.RobustnessResult {
+		if !slices.ContainsFunc(reports, falsify) {
+			return validate.RobustnessResult{}
+		}
+		return validate.ValidateAndReturnVisualize(zap.NewNop(), config, reports, persisted, validationTimeout)
 	}
-	control := validate.ValidateAndReturnVisualize(zap.NewNop(), config, reports, persisted, validationTimeout)
-	expect("control with a stale read", control.Linearization.Result, validate.Failure)
+	expect("control with a lost event", control(loseOneEvent).Watch, validate.Failure)
+	// The traffic of Kubernetes has few such reads, and a compaction often comes first.
+	if kind == "etcd" {
+		expect("control with a wrong old read", control(emptyOneOldRead).Serializable, validate.Failure)
+	}
+	// This comes last, because the other checks are skipped after it.
+	expect("control with a stale read", control(makeOneReadStale).Linearization.Result, validate.Failure)
 	return judged
+}
+
+// Removes a response from the middle of a watch. Returns false if no watch has events before and after one.
+func loseOneEvent(client report.ClientReport) bool {
+	for _, watch := range client.Watch {
+		responses := watch.Responses
+		for at := 1; at+1 < len(responses); at++ {
+			if len(responses[at-1].Events) > 0 && len(responses[at].Events) > 0 && len(responses[at+1].Events) > 0 {
+				responses[at].Events = nil
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Removes the keys from the answer to a read at an old revision. Returns false if no such read has found a key.
+func emptyOneOldRead(client report.ClientReport) bool {
+	for _, operation := range client.KeyValue {
+		request, response := operation.Input.(model.EtcdRequest), operation.Output.(model.MaybeEtcdResponse)
+		if request.Type == model.Range && request.Range.Revision != 0 && response.Range != nil && len(response.Range.KVs) > 0 {
+			response.Range.KVs = nil
+			return true
+		}
+	}
+	return false
 }
 
 // Gives a read the answer that the same read had before a write of its client. Returns false if there is no such read.

@@ -98,7 +98,7 @@ async function tryStart<Config extends ServiceConfig>(
   hasAlternatives: boolean,
 ): Promise<boolean> {
   const { name, logLevel: level, logFormat: format } = config;
-  const logger = new Logger({ name, level, format });
+  const logger = new Logger({ name, level, format, isLocal: hasLauncher() });
   const { log } = logger;
   process.on('exit', () => logger.flush());
   for (const why of config.warnings)
@@ -158,6 +158,11 @@ async function tryStart<Config extends ServiceConfig>(
   }
 }
 
+/** Whether this process belongs to a local cluster: that of `npm start`, of a lesson, or of a test. */
+function hasLauncher(): boolean {
+  return process.env['RELEVO_PARENT_PIPE'] === '1';
+}
+
 /** Returns the command as the user typed it: `relevo-node`, or `npm run follower --` in a clone. */
 function programName(): string {
   const path = process.argv[1] ?? '';
@@ -180,8 +185,8 @@ function stopOnSignal(log: Log, stop: () => Promise<void>): void {
     );
   };
   onSignals(['SIGTERM', 'SIGINT'], requestStop);
-  // A launcher sets this variable and keeps our stdin open. So the end of stdin means that the launcher has exited.
-  if (process.env['RELEVO_PARENT_PIPE'] === '1') {
+  // The launcher keeps our stdin open. So the end of stdin means that the launcher has exited.
+  if (hasLauncher()) {
     process.stdin.on('end', () => {
       if (!isStopping) requestStop('the parent process has ended');
     });

@@ -17,11 +17,17 @@ test('every error is counted and logged', () => {
 test('a line has the stack, and only the beginning of a text that quotes a request', () => {
   const { errors, lines } = logged();
   errors.add('http', 'page', new TypeError(`bad: ${'x'.repeat(100_000)}`));
-  expect(lines[0]?.error).toMatch(/^TypeError: bad: x{115}\n +at .*request-errors\.test/);
+  expect(lines[0]?.withKeys.error).toMatch(/^TypeError: bad: x{115}\n +at .*request-errors\.test/);
 });
 
 test.each([null, undefined, 7, 'a text', {}])('anything may be thrown: %p', (thrown) => {
   const { errors, lines } = logged();
   errors.add('node', 'read', thrown);
   expect(lines).toHaveLength(1);
+});
+
+test('a log without keys gets the kind of an error and its stack, but not its text', () => {
+  const { errors, lines } = logged();
+  errors.add('node', 'read', Object.assign(new RangeError('bad: sessions/q3Z'), { code: 'E' }));
+  expect(lines[0]?.error).toMatch(/^RangeError \[E\]\n +at .*request-errors\.test/);
 });

@@ -12,14 +12,16 @@ export interface RequestErrorReport {
   readonly source: ErrorSource;
   /** The method or step that failed. It never contains input of a client. */
   readonly during: string;
-  /** The beginning of the error's text, and its stack. */
+  /** The kind of the error, and its stack. */
   readonly error: string;
+  /** The same with the beginning of the error's text, which may quote a request. */
+  readonly withKeys: { readonly error: string };
 }
 
 /** The caller gets only this text, because the error itself may quote data of other clients. */
 export const INTERNAL_ERROR = 'the server failed to handle this request; its log has the error';
 
-/** The log has only this many characters of an error's text, because the text may quote a request. */
+/** A text that quotes a request may be huge. */
 const TEXT_LENGTH_MAX = 120;
 
 export class RequestErrors {
@@ -32,10 +34,10 @@ export class RequestErrors {
     this.#log = log;
   }
 
-  /** Records an error, which is a thrown value or a text. */
+  /** Records an error, which is a thrown value, or a text without input of a client. */
   add(source: ErrorSource, during: string, error: unknown): void {
     this.counts[source] += 1;
-    this.#log({ source, during, error: describe(error) });
+    this.#log({ source, during, ...describe(error) });
   }
 }
 
@@ -62,9 +64,21 @@ export function guardListeners(emitter: EventEmitter, fail: (error: unknown) => 
   };
 }
 
-function describe(error: unknown): string {
-  if (typeof error === 'string') return error.slice(0, TEXT_LENGTH_MAX);
-  const { name = 'Error', message = '', stack = '' } = Object(error) as Partial<Error>;
-  const stackFrames = stack.slice(stack.indexOf(message) + message.length);
-  return `${name}: ${message.slice(0, TEXT_LENGTH_MAX)}${stackFrames}`;
+function describe(error: unknown): Pick<RequestErrorReport, 'error' | 'withKeys'> {
+  if (typeof error === 'string') {
+    const text = error.slice(0, TEXT_LENGTH_MAX);
+    return { error: text, withKeys: { error: text } };
+  }
+  const {
+    name = 'Error',
+    message = '',
+    stack = '',
+    code,
+  } = Object(error) as Partial<NodeJS.ErrnoException>;
+  const kind = code === undefined ? name : `${name} [${code}]`;
+  // The stack begins with the text, unless the text was changed later.
+  const textAt = stack.indexOf(message);
+  const frames = textAt < 0 ? '' : stack.slice(textAt + message.length);
+  const withText = `${kind}: ${message.slice(0, TEXT_LENGTH_MAX)}${frames}`;
+  return { error: kind + frames, withKeys: { error: withText } };
 }

@@ -1,5 +1,7 @@
+import { ENGLISH } from '#core/events/english.js';
 import { feedEvent, phrase, type Phrase } from '#core/events/phrase.js';
 import { logEvent } from './event-log.js';
+import type { LogFields } from './log-line.js';
 
 function logged(kind: string, event: Phrase): unknown[] {
   const lines: unknown[] = [];
@@ -28,7 +30,19 @@ test('a key is always a text, and a routine entry has the level debug', () => {
   expect(logged('entry', event)).toMatchObject([
     'info',
     'entry-appended',
-    { index: 4, key: '007' },
+    { index: 4, withKeys: { key: '007' } },
   ]);
   expect(logged('routine', event)[0]).toBe('debug');
 });
+
+test.each(Object.entries(ENGLISH).filter(([, template]) => template.includes('{key}')))(
+  'only the fields for a log with keys have the key of %s',
+  (code) => {
+    const event = { code, parameters: [{ name: 'key', value: 'sessions/q3Z' }] };
+    for (const each of [event, phrase('of-proxy', { Fact: event })]) {
+      const { withKeys, ...fields } = logged('request', each)[2] as LogFields;
+      expect(withKeys?.['message']).toContain('sessions/q3Z');
+      expect(JSON.stringify(fields)).not.toContain('q3Z');
+    }
+  },
+);

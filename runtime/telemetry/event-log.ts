@@ -4,11 +4,13 @@
 import { ENGLISH } from '#core/events/english.js';
 import {
   named,
+  toEnglish,
   type ClusterEvent,
   type Code,
   type Names,
   type Phrase,
 } from '#core/events/phrase.js';
+import type { LogFields } from './log-line.js';
 import type { Log, LogLevel } from './logger.js';
 
 /** The log levels of specific events. All other events have the level of their kind, or `info`. */
@@ -48,8 +50,27 @@ const LEVEL_OF_KIND: Readonly<Record<string, LogLevel>> = {
 
 export function logEvent(log: Log, { kind, phrase, text }: ClusterEvent, names: Names): void {
   const level = LEVEL_OF_CODE[phrase.code as Code] ?? LEVEL_OF_KIND[kind] ?? 'info';
-  const fields = Object.fromEntries(toFields(phrase, names));
-  log(level, phrase.code, { message: named(text, names), kind, ...fields });
+  const hidden = withoutKeys(phrase);
+  const hiddenText = toEnglish(hidden);
+  const describe = (sentence: string, source: Phrase): LogFields => ({
+    message: named(sentence, names),
+    kind,
+    ...Object.fromEntries(toFields(source, names)),
+  });
+  log(level, phrase.code, {
+    ...describe(hiddenText, hidden),
+    ...(hiddenText !== text && { withKeys: describe(text, phrase) }),
+  });
+}
+
+/** Every template calls a client's key `{key}`. */
+function withoutKeys({ code, parameters }: Phrase): Phrase {
+  const hidden = parameters.map(({ name, value, phrase }) => ({
+    name,
+    value: name === 'key' ? '' : value,
+    phrase: phrase && withoutKeys(phrase),
+  }));
+  return { code, parameters: hidden };
 }
 
 type Field = readonly [name: string, value: string | number];

@@ -3,7 +3,7 @@ import picocolors from 'picocolors';
 import { escapeControl, escapeLines } from '#core/text/safe-text.js';
 import { toJson, type JsonValue } from './json-value.js';
 
-/** The data of an event. It never contains a stored value. */
+/** The data of an event. Only `withKeys` may quote a request. */
 export interface LogFields {
   /** A sentence with all that a person needs. A sentence without a subject is about the process that logs. */
   readonly message: string;
@@ -11,6 +11,8 @@ export interface LogFields {
   readonly kind?: string;
   /** An error, whose stack follows the sentence. */
   readonly error?: unknown;
+  /** Fields that can have a key. They replace the others in a log that shows keys, and are dropped elsewhere. */
+  readonly withKeys?: Readonly<Record<string, unknown>>;
   readonly [name: string]: unknown;
 }
 

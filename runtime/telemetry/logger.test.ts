@@ -236,3 +236,17 @@ describe('limits', () => {
     expect(parsed(lines.at(-1))).toMatchObject({ lost: 1_001 - lines.length });
   });
 });
+
+test.each([
+  ['a file or a pipe', {}, false, false],
+  ['the journal, with sentences', { format: 'pretty' }, false, false],
+  ['a terminal', { format: 'auto' }, true, true],
+  ['the level debug', { level: 'debug' }, false, true],
+  ['a local cluster', { isLocal: true }, false, true],
+] as const)('whether a line has its key: %s', (_, options, isTerminal, hasKey) => {
+  const { logger, screen } = start(options, new Screen(isTerminal));
+  const withKeys = { message: 'put city → ada', key: 'city' };
+  logger.log('info', 'request-served', { message: 'put → ada', withKeys });
+  expect(screen.text).toContain(hasKey ? 'put city → ada' : 'put → ada');
+  expect(screen.text.includes('city')).toBe(hasKey);
+});

@@ -3,6 +3,9 @@
  *
  * The length of a line, the rate of each event, and the output that nobody has read are all limited.
  * The log says how many lines it has left out.
+ *
+ * A key is often a secret, such as the id of a web session, and a collected log has many readers. So keys appear only
+ * where one person watches: at a terminal, in a local cluster, or at the level `debug`.
  */
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -25,6 +28,8 @@ export interface LoggerOptions {
   readonly level: LogLevel;
   /** `auto` means `pretty` on a terminal, and otherwise `json`. */
   readonly format: 'json' | 'pretty' | 'auto';
+  /** Whether the launcher of a local cluster keeps this log, beside the data. */
+  readonly isLocal?: boolean;
   /** Where the lines go. The default is the standard output. */
   readonly stream?: Output;
   /** Returns the time of a line. The default is the wall clock. */
@@ -65,6 +70,7 @@ type Topic = [level: LogLevel, event: string, message?: string];
 export class Logger {
   readonly #name: string;
   readonly #threshold: number;
+  readonly #showsKeys: boolean;
   readonly #now: () => Date;
   readonly #winston: winston.Logger;
   readonly #stream: Writable;
@@ -85,6 +91,7 @@ export class Logger {
     this.#stream = stream;
     this.#name = options.name;
     this.#threshold = LEVELS[options.level];
+    this.#showsKeys = isTerminal || options.isLocal === true || options.level === 'debug';
     this.#now = options.now ?? (() => new Date());
     // If the reader of the output is gone, or its disk is full, the process must still serve.
     if (stream.listenerCount('error') === 0)
@@ -100,10 +107,10 @@ export class Logger {
   }
 
   /** Writes a line if `level` is enabled, but only counts a line that is too frequent. */
-  readonly log: Log = (level, event, fields) => {
+  readonly log: Log = (level, event, { withKeys, ...fields }) => {
     if (LEVELS[level] > this.#threshold) return;
     if (isTraffic(fields) || this.#isWithinLimits(level, event, fields))
-      this.#write(level, event, fields);
+      this.#write(level, event, this.#showsKeys ? { ...fields, ...withKeys } : fields);
   };
 
   /** Writes the counts that are not reported yet. */

@@ -21,7 +21,7 @@ import { Connections } from '#services/client/cli/connections.js';
 import { Invocation } from '#services/client/cli/invocation.js';
 import { Progress } from '#services/client/cli/output/progress.js';
 import { replay } from '#services/client/cli/undo/replay.js';
-import { hasCode, type RelevoClient, type Watcher } from '#services/client/index.js';
+import { hasCode, RelevoError, type RelevoClient, type Watcher } from '#services/client/index.js';
 import { isEtcd, type ClusterCalls, type ClusterIdentity, type KeySink } from '../ports.js';
 import type { Async } from './driver.js';
 
@@ -112,7 +112,7 @@ export class ClusterPort implements Async<ClusterCalls> {
 
   async readKey(key: ByteString, revision: number) {
     const options = { ...this.#invocation.callOptions(), revision };
-    const { pairs } = await this.#client.range({ key: toBytes(key) }, options);
+    const { pairs } = await this.#client.range({ key: toBytes(key) }, options).catch(hideKey);
     return pairs.map(toStoredPair)[0] ?? null;
   }
 
@@ -171,7 +171,9 @@ export class ClusterPort implements Async<ClusterCalls> {
     const wanted = revisions.map(({ revision, key }) =>
       key === '' ? { revision } : { revision, key: toBytes(key) },
     );
-    const { stamps } = await this.#client.describeRevisions(wanted, this.#invocation.callOptions());
+    const { stamps } = await this.#client
+      .describeRevisions(wanted, this.#invocation.callOptions())
+      .catch(hideKey);
     return stamps.map(({ time, user }) => ({ timeMs: time?.getTime() ?? null, user }));
   }
 
@@ -231,4 +233,11 @@ async function nextWithin(watch: OpenWatch, timeoutMs: number) {
   clearTimeout(timer);
   watch.next = next.isSettled ? null : next;
   return next.isSettled ? next.result : null;
+}
+
+/** Rethrows the error of a call that names a key. A denial quotes that key, and the archiver logs its failures. */
+export function hideKey(error: unknown): never {
+  if (!hasCode(error, 'permission-denied')) throw error;
+  const message = 'the user may not read all keys; give it the role root';
+  throw new RelevoError(error.code, error.outcome, message);
 }

@@ -29,6 +29,7 @@ const CTRL = { C: '\x03', Q: '\x11', S: '\x13' };
 /** No terminal may show any of these. */
 const UNWANTED = {
   'a stored value': /-value/,
+  'a key, because the output is a pipe': /-key/,
   'the id of a node instead of its name': /(?:#|node[ -])678\d/,
   'a routine snapshot': /snapshot of/,
   'an entry that opens or closes a session': /session ·/,
@@ -106,15 +107,15 @@ async function startNode(name: keyof typeof ELECTION_TIMEOUTS): Promise<Terminal
 const run = (...words: string[]): Promise<string> => outputOf(relevo(words, { directory: folder }));
 
 /** Returns the index of the entry. */
-async function expectWrite(key: string, leader: Terminal, followers: Terminal[]): Promise<number> {
+async function expectWrite(leader: Terminal, followers: Terminal[]): Promise<number> {
   const others = followers.map(({ name }) => name).join('|');
   const [index] = await leader.shows(
-    `entry (\\d+) \\(term \\d+\\): put ${key} · appended, not committed · sent to (?:${others})`,
+    `entry (\\d+) \\(term \\d+\\): put · appended, not committed · sent to (?:${others})`,
     `entry \\1 acknowledged by (${others})`,
     `entry \\1 committed: on disk at .*\\2.* \\(2 of 3\\)`,
   );
   for (const follower of followers) {
-    const appended = `entry ${index} .*put ${key} · appended, not committed`;
+    const appended = `entry ${index} .*put · appended, not committed`;
     await follower.shows(appended, `entry ${index} committed and applied`);
   }
   return Number(index);
@@ -173,7 +174,7 @@ async function expectFailover(
     ada.signal(stop.signal);
     // An earlier put could still reach ada, and wait there for the paused followers instead of in the proxy.
     await proxy.shows(stop.atProxy);
-    write = client.put('during', 'second-value').finally(() => client.close());
+    write = client.increment('counter-key').finally(() => client.close());
     await proxy.shows('holds \\d+ request');
   } finally {
     for (const node of followers) node.signal('SIGCONT');
@@ -213,20 +214,20 @@ async function expectCatchUp(
 async function expectReadsAt(followers: Terminal[], proxy: Terminal): Promise<void> {
   // Two reads are enough, unless a slow host makes the proxy send one to the other follower.
   await until('each follower has served a read', async () => {
-    expect(await run('get', '2')).toBe('third-value\n');
-    return followers.every((node) => proxy.unread.includes(`get 2 → ${node.name} (follower)`));
+    expect(await run('get', 'other-key')).toBe('second-value\n');
+    return followers.every((node) => proxy.unread.includes(`get → ${node.name} (follower)`));
   });
-  for (const node of followers) await node.shows('answers get 2 ');
+  for (const node of followers) await node.shows('answers get ');
 }
 
 async function expectValuesInFiles(node: Terminal): Promise<void> {
   const directory = join(folder, 'data', node.name);
   const read = (...path: string[]): string => readFileSync(join(directory, ...path), 'utf8');
   await until('keys.txt has both writes', () =>
-    /first-value[^]*third-value/.test(read('keys.txt')),
+    /first-value[^]*second-value/.test(read('keys.txt')),
   );
   const log = readdirSync(join(directory, 'log')).map((file) => read('log', file));
-  expect(log.join()).toMatch(/first-value[^]*third-value/);
+  expect(log.join()).toMatch(/first-value[^]*second-value/);
 }
 
 function expectNoUnwantedLines(): void {
@@ -242,15 +243,15 @@ describe('five terminals', () => {
     async (stop) => {
       const cluster = await expectFirstElection();
       const { proxy, followers } = cluster;
-      await run('set', '1', 'first-value');
-      await proxy.shows('put 1 → ada \\(leader\\)');
-      await expectWrite('1', cluster.ada, [...followers]);
+      await run('set', 'one-key', 'first-value');
+      await proxy.shows('put → ada \\(leader\\)');
+      await expectWrite(cluster.ada, [...followers]);
 
       const election = await expectFailover(cluster, stop);
       const { leader, voter } = election;
-      await run('set', '2', 'third-value');
-      await proxy.shows(`put 2 → ${leader.name} \\(leader\\)`);
-      const index = await expectWrite('2', leader, [voter]);
+      await run('set', 'other-key', 'second-value');
+      await proxy.shows(`put → ${leader.name} \\(leader\\)`);
+      const index = await expectWrite(leader, [voter]);
 
       const ada = await startNode('ada');
       await expectCatchUp(ada, election, index);

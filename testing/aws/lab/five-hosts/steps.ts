@@ -155,11 +155,8 @@ const orderly: Step<FiveHosts> = {
     assert.equal(lost, 'ada');
     await sameKeys(world, ['bob', 'cy'], 'greeting = hello');
     const journals = await typed(world, world.pages.take('journals'));
-    assert.match(
-      journals,
-      /put greeting → [^]*ada is (?:lost|stopping)[^]*(?:bob|cy) leads in term/,
-    );
-    assert.match(journals, /bob: entry (\d+) .*put greeting[^]*bob: entry \1 committed/);
+    assert.match(journals, /put → [^]*ada is (?:lost|stopping)[^]*(?:bob|cy) leads in term/);
+    assert.match(journals, /bob: entry (\d+) .*put · [^]*bob: entry \1 committed/);
     const files = await typed(world, world.pages.take('files'));
     assert.match(files, /^greeting = hello$/m);
     const [one, other] = files.match(/^[0-9a-f]{64}/gm) ?? [];

@@ -217,6 +217,8 @@ export interface Welcome {
   release: string;
   requestBytesMax?: number | undefined;
   hasLocalSessions?: boolean | undefined;
+  origin?: number | undefined;
+  nodes?: string | undefined;
 }
 
 /** A node sends its state to the proxies at least this often, in ms. */

@@ -21,6 +21,7 @@ export {
   parseNodeAddress,
   formatNodeAddress,
   parseNodeList,
+  formatClientAddresses,
   formatNodeList,
   PEER_PORT_OFFSET,
   quorumSize,

@@ -59,6 +59,11 @@ export function formatNodeList(list: readonly NodeAddress[]): string {
   return list.map((node) => `${node.id}=${formatNodeAddress(node)}`).join(',');
 }
 
+/** Formats the addresses at which the nodes serve clients, for `Welcome.nodes`. */
+export function formatClientAddresses(list: readonly NodeAddress[]): string {
+  return list.map(({ host, port }) => endpointText(host, port)).join(',');
+}
+
 /**
  * The id of a cluster that forms with these nodes, such as `relevo-1f2e3d4c`: its name, and a hash of that name and the
  * ids of the nodes. Data directories keep it, so later changes of the nodes or their addresses do not change it.

@@ -120,6 +120,11 @@ export class ClusterIdentity {
     return this.#own?.fullId ?? this.#id;
   }
 
+  /** The origin of the cluster with this `id`, or 0 until the proxy has served that cluster with a leader. */
+  get origin(): number {
+    return this.#own?.id === this.#id ? this.#own.origin : 0;
+  }
+
   get leadersSeen(): number {
     return this.#leadersSeen;
   }

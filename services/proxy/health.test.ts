@@ -110,3 +110,12 @@ test.each([
   bench.passWithHeartbeats(10_000, [1, 3]);
   expect(reasons(bench)).toEqual(expected);
 });
+
+test.each([
+  ['stopping', { type: 'refuse-streams' }],
+  ['two-clusters', { type: 'two-clusters', refusal: 'the nodes belong to different clusters' }],
+] as const)('a ping gets the code %s, like a request', (code, event) => {
+  const bench = threeNodes();
+  bench.handle(event);
+  expect(ping(bench)).toEqual([code]);
+});

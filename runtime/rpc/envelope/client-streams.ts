@@ -6,13 +6,14 @@
 import { status } from '@grpc/grpc-js';
 import type { Admitted } from '#core/admission/admission.js';
 import { StreamAdmission, type StreamAdmissionPorts } from '#core/admission/stream-admission.js';
+import { PROGRAM } from '#core/identity/versions.js';
 import type { Reservation } from '#core/memory/client-memory.js';
 import type { Caller, NodeState, Reply, Request } from '#core/envelope/frames.js';
 import { CALL_BYTES, reserveFor } from '../limits/port-memory.js';
 import { internalError } from '../server/call-boundary.js';
 import type { RejectionListener } from '../server/rejection-log.js';
 import { hostOf } from '../caller.js';
-import { encodeState } from './codec.js';
+import { encodeState, encodeWelcome } from './codec.js';
 import { sanitizeCallers, type Sender } from './trust-boundary.js';
 import { serveEnvelopeStream, type EnvelopeConnection, type EnvelopeHandler } from './server.js';
 import type { GrpcServer } from '../server/grpc-server.js';
@@ -71,6 +72,8 @@ export class ClientStreams {
   readonly #server: GrpcServer;
   readonly #events: ClientEvents;
   readonly #pendingBytesMax: number;
+  /** The origin and the nodes at the last call of `updateWelcome`. */
+  #announced = '';
 
   constructor(server: GrpcServer, events: ClientEvents) {
     const { bytesMax } = server.requestLimits.memory;
@@ -124,6 +127,19 @@ export class ClientStreams {
     const message = encodeState(state);
     for (const { connection } of this.#streams.values()) {
       if (connection.kind === 'proxy') connection.setPriorityMessage(message);
+    }
+  }
+
+  /** Sends the clients a new `Welcome` if its origin or its nodes have changed. They need both if their proxy dies. */
+  updateWelcome(): void {
+    const welcome = this.#events.welcome();
+    const announced = `${welcome.origin} ${welcome.nodes}`;
+    if (announced === this.#announced) return;
+    this.#announced = announced;
+
+    const message = encodeWelcome({ ...welcome, ...PROGRAM });
+    for (const { connection } of this.#streams.values()) {
+      if (connection.kind === 'client' && !connection.isOver) connection.push(message);
     }
   }
 

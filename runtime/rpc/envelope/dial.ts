@@ -42,6 +42,8 @@ export interface EnvelopeStreamEvents {
   /** The server has completed a step of the handshake. */
   connecting?(): void;
   connected(welcome: Welcome): void;
+  /** The origin or the nodes of the server's cluster have changed. Only clients get this. */
+  updated?(welcome: Welcome): void;
   /** Reports the end of the stream once, but not after `close()`. To reconnect, call `dialEnvelopeStream` again. */
   lost(reason: StreamEnd): void;
   /** Payloads are views of one received message. Copy what you keep. */
@@ -120,7 +122,7 @@ export function dialEnvelopeStream(
       stream.greeted(welcome.nodeId === 0 ? 'proxy' : 'node', welcome.name);
       requestBytesMax = welcome.requestBytesMax ?? requestBytesMax;
       events.connected(welcome);
-    }
+    } else if (welcome !== null) events.updated?.(welcome);
     // Each event handler may close the stream.
     if (state !== null && !stream.isOver) events.state(state);
     if (replies.length > 0 && !stream.isOver) events.replies(replies);

@@ -8,7 +8,13 @@ import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeState } from '#core/envelope/frames.js';
 import { checkIdentities } from '#runtime/tls/index.js';
-import { endpointText, explainListenError, type NodeConfig } from '#runtime/config/index.js';
+import {
+  endpointText,
+  explainListenError,
+  formatClientAddresses,
+  parseNodeList,
+  type NodeConfig,
+} from '#runtime/config/index.js';
 import { hasClusterTls } from '#runtime/tls/index.js';
 import {
   lockDirectory,
@@ -240,7 +246,8 @@ async function assembleNode(
 
   const clientMemory = new ClientMemory(config.memory.clients);
   const servers = createGrpcServers(config, tls, clientMemory, log);
-  const clients = serveClients(servers.clients, config, log, handle, lock);
+  const known: KnownCluster = { origin: 0, members: '' };
+  const clients = serveClients(servers.clients, config, known, log, handle, lock);
   const replicaConfig = toReplicaConfig(config, options.asksToLead, incarnation);
   const observation = new Observation(config.nodeId, () => {
     return { replica, disk, peers, faultInjector };
@@ -267,7 +274,7 @@ async function assembleNode(
     digest,
     resolveAddress,
     ...(options.audit !== undefined && { audit: options.audit }),
-    network: createNetwork(late, clients, observation),
+    network: createNetwork(late, clients, known, observation),
     report: createReporter(late, show, options),
   };
   const replica: Replica = new Replica(
@@ -419,7 +426,15 @@ function createReporter(
   };
 }
 
-function createNetwork(late: LateParts, clients: ClientStreams, observation: Observation): Network {
+/** What the node has last published about its cluster. Its `Welcome` tells that to clients. */
+type KnownCluster = Pick<NodeState, 'origin' | 'members'>;
+
+function createNetwork(
+  late: LateParts,
+  clients: ClientStreams,
+  known: KnownCluster,
+  observation: Observation,
+): Network {
   return {
     send: (to, message) => {
       const isSent = late.peers().send(to, message);
@@ -431,7 +446,13 @@ function createNetwork(late: LateParts, clients: ClientStreams, observation: Obs
         ? late.operators().onReplies(replies)
         : clients.reply(connection, replies),
     unread: (connection) => clients.unread(connection),
-    publish: (state) => clients.publish(late.completeState(state)),
+    publish: (state) => {
+      clients.publish(late.completeState(state));
+      if (state.origin === known.origin && state.members === known.members) return;
+      known.origin = state.origin;
+      known.members = state.members;
+      clients.updateWelcome();
+    },
   };
 }
 
@@ -467,6 +488,7 @@ async function listen(config: NodeConfig, servers: GrpcServers): Promise<void> {
 function serveClients(
   server: GrpcServers['clients'],
   config: NodeConfig,
+  known: KnownCluster,
   log: Log,
   handle: RunningNode['handle'],
   lock: DirectoryLock,
@@ -482,6 +504,8 @@ function serveClients(
       bytesMax: config.bytesPerConnection,
       requestBytesMax: config.requestBytesMax,
       sessionTimeoutMs: config.sessionTimeoutMs,
+      origin: known.origin,
+      nodes: formatClientAddresses(parseNodeList(known.members) ?? []),
     }),
     requests: (connection, requests, isProxy, address) =>
       handle({ type: 'requests', connection, isProxy, address, requests }),

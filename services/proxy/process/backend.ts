@@ -7,7 +7,7 @@ import type { TlsIdentity } from '#runtime/tls/index.js';
 import type { Admitted } from '#core/admission/admission.js';
 import type { MethodName } from '#core/api/methods.js';
 import type { Purpose } from '#core/api/purposes.js';
-import type { ConnectionProblems, Reply, Request } from '#core/envelope/frames.js';
+import type { ConnectionProblems, Reply, Request, Welcome } from '#core/envelope/frames.js';
 import type { NodeReport, SeenCluster } from '#core/identity/seen-clusters.js';
 import type { AdminServer } from '#proto/generated/relevo/v1/admin.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
@@ -34,6 +34,8 @@ export interface Backend {
 export interface BackendStatus extends ServerReadings {
   /** The id of the cluster. The id is a placeholder until a node has connected. */
   readonly clusterId: string;
+  /** How clients find and recognise the nodes without this proxy. They cannot use the members of etcd. */
+  readonly directions?: Pick<Welcome, 'origin' | 'nodes'>;
   /** An idle session expires after this time. */
   readonly sessionTimeoutMs: number;
   /** The nodes, ascending by id, each with the `host:port` of its client port. */

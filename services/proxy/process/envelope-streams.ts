@@ -58,6 +58,10 @@ export class EnvelopeStreams {
     else this.#clients.reply(id, replies);
   }
 
+  updateWelcome(): void {
+    this.#clients.updateWelcome();
+  }
+
   /** Ends all streams. */
   close(): void {
     this.#clients.close();

@@ -184,9 +184,10 @@ export class RunningProxy {
 
     // 2. The back end, and then the router, whose settings depend on the back end.
     const toRouter = this.#eventLoop.handle.bind(this.#eventLoop);
+    const toClients = (): void => this.#envelopeStreams.updateWelcome();
     this.#backend =
       config.backend === null
-        ? new Nodes(config, this.#tlsIdentities.client, toRouter, this.#log)
+        ? new Nodes(config, this.#tlsIdentities.client, toRouter, toClients, this.#log)
         : new OverEtcd(config.backend, toRouter, this.#log, this.#clientMemory);
     this.#router = this.#createRouter(decorate, rules);
     this.#eventLoop.run(this.#router);
@@ -490,6 +491,7 @@ export class RunningProxy {
       bytesMax: bytesPerConnection,
       requestBytesMax,
       sessionTimeoutMs: this.#backend.sessionTimeoutMs,
+      ...this.#backend.directions,
     };
   }
 

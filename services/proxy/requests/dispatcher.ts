@@ -117,8 +117,15 @@ export class Dispatcher {
       if (type !== null) this.#acceptOrReject(this.#createPending(client, request, type, now), now);
       else if (kind === RequestKind.grant) this.#grantCredit(client, request, now);
       else if (kind === RequestKind.cancel) this.#cancel(client, id, now);
-      else this.#clients.reply(connection, replies.pong(id, this.#parts.health.isCutOff));
+      else this.#clients.reply(connection, this.#answerPing(id));
     }
+  }
+
+  /** A client may turn to the nodes if this proxy is stopping or cut off, but not if it refuses to choose a cluster. */
+  #answerPing(id: number): Reply {
+    if (this.twoClustersRefusal !== null) return replies.twoClusters(id, this.twoClustersRefusal);
+    if (this.#clients.refuses !== 'nobody') return replies.stopping(id);
+    return replies.pong(id, this.#parts.health.isCutOff);
   }
 
   receiveReply(node: TrackedNode, reply: Reply, now: number): void {

@@ -77,8 +77,8 @@ export enum RequestKind {
    */
   REQUEST_KIND_LOGIN = 11,
   /**
-   * REQUEST_KIND_PING - Asks whether the other side is there. It answers at once: with OK, or with the code `no-leader` if the caller
-   * should try another endpoint. There is no payload, and it does not count for `Welcome.requests_max`.
+   * REQUEST_KIND_PING - Asks whether the other side is there. It answers at once: with OK, or with the reason why it does not serve, such as
+   * `no-leader` or `stopping`. There is no payload, and it does not count for `Welcome.requests_max`.
    */
   REQUEST_KIND_PING = 12,
   UNRECOGNIZED = -1,
@@ -195,7 +195,7 @@ export interface Caller {
 }
 
 export interface EnvelopeReplies {
-  /** Only the first message has this field. */
+  /** The first message has this field. A client gets it again when `origin` or `nodes` changes. */
   welcome?: Welcome | undefined;
   replies: Reply[];
   /** Only proxies get the state of the node. */
@@ -227,6 +227,13 @@ export interface Welcome {
    * endpoint has an unknown outcome.
    */
   hasLocalSessions?: boolean | undefined;
+  /**
+   * As in `NodeState`, and 0 while it is not known. A client that has lost its proxy uses a node only if `cluster_id` and
+   * this field equal those of the proxy. It is absent in front of etcd.
+   */
+  origin?: number | undefined;
+  /** The `host:port` at which each member serves clients, separated by commas. */
+  nodes?: string | undefined;
 }
 
 export interface Reply {
@@ -907,6 +914,8 @@ function createBaseWelcome(): Welcome {
     release: '',
     requestBytesMax: undefined,
     hasLocalSessions: undefined,
+    origin: undefined,
+    nodes: undefined,
   };
 }
 
@@ -941,6 +950,12 @@ export const Welcome: MessageFns<Welcome> = {
     }
     if (message.hasLocalSessions !== undefined) {
       writer.uint32(80).bool(message.hasLocalSessions);
+    }
+    if (message.origin !== undefined) {
+      writer.uint32(88).uint64(message.origin);
+    }
+    if (message.nodes !== undefined) {
+      writer.uint32(98).string(message.nodes);
     }
     return writer;
   },
@@ -1036,6 +1051,22 @@ export const Welcome: MessageFns<Welcome> = {
             }
 
             message.hasLocalSessions = reader.bool();
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.origin = longToNumber(reader.uint64());
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.nodes = reader.string();
             continue;
           }
         }

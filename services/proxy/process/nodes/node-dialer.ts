@@ -29,7 +29,7 @@ const BACKOFF_MS_MAX = 250;
 const REJECTED_DELAY_MS = 2_000;
 
 /** The events of the stream, from the time when the expected node has answered. */
-type NodeEvents = Omit<Required<EnvelopeStreamEvents>, 'connecting' | 'lost'> & {
+type NodeEvents = Omit<Required<EnvelopeStreamEvents>, 'connecting' | 'updated' | 'lost'> & {
   readonly lost: (reason: string) => void;
 };
 

@@ -6,6 +6,7 @@
 import { ClockOffset } from '#core/diagnostics/clock-offset.js';
 import {
   endpointText,
+  formatClientAddresses,
   formatNodeList,
   listsConflict,
   parseNodeList,
@@ -39,6 +40,8 @@ export class Nodes implements Backend, BackendStatus {
   /** The certificate that the proxy presents to the nodes, or null without TLS. */
   readonly #tlsIdentity: TlsIdentity | null;
   readonly #notifyRouter: (event: RouterEvent) => void;
+  /** Called whenever `directions` may have changed. */
+  readonly #notifyClients: () => void;
   readonly #log: Log;
   readonly #hostNames: HostNames;
   readonly #connectionWatch: ConnectionWatch;
@@ -57,11 +60,13 @@ export class Nodes implements Backend, BackendStatus {
     config: ProxyConfig,
     identity: TlsIdentity | null,
     notifyRouter: (event: RouterEvent) => void,
+    notifyClients: () => void,
     log: Log,
   ) {
     this.#config = config;
     this.#tlsIdentity = identity;
     this.#notifyRouter = notifyRouter;
+    this.#notifyClients = notifyClients;
     this.#log = log;
     this.#members = config.nodes;
     this.#clusterIdentity = new ClusterIdentity(config.clusterName, this.routerConfig.nodes, {
@@ -145,6 +150,10 @@ export class Nodes implements Backend, BackendStatus {
 
   get clusterId(): string {
     return this.#clusterIdentity.id;
+  }
+
+  get directions(): Pick<Welcome, 'origin' | 'nodes'> {
+    return { origin: this.#clusterIdentity.origin, nodes: formatClientAddresses(this.#members) };
   }
 
   /** Connects to the members and to the nodes of NODES, and closes the connections to all other nodes. */
@@ -240,6 +249,7 @@ export class Nodes implements Backend, BackendStatus {
       this.#clockOffsets.get(node)?.add(state.clockMs - Date.now(), performance.now());
     const newMembers = this.#clusterIdentity.receiveState(node, state, performance.now());
     if (newMembers !== null) this.#followMembers(newMembers);
+    this.#notifyClients();
   }
 
   /** `members` is the list of the cluster, in the format of NODES. */

@@ -17,6 +17,10 @@ Parameters:
     Type: String
     Description: The id of a security group that may reach the proxies, or nothing
     Default: ''
+  NodeAppGroup:
+    Type: String
+    Description: The id of a security group that may reach the nodes, or nothing
+    Default: ''
   Image:
     Type: AWS::SSM::Parameter::Value<AWS::EC2::Image::Id>
     Description: The public parameter that names the newest image of Ubuntu 24.04
@@ -24,6 +28,7 @@ Parameters:
 
 Conditions:
   HasApp: !Not [!Equals [!Ref AppGroup, '']]
+  HasNodeApp: !Not [!Equals [!Ref NodeAppGroup, '']]
 
 Resources:
   Key:
@@ -64,6 +69,16 @@ Resources:
       IpProtocol: tcp
       FromPort: 2379
       ToPort: 2379
+  # The library turns to the nodes while no proxy answers.
+  AppToNodes:
+    Type: AWS::EC2::SecurityGroupIngress
+    Condition: HasNodeApp
+    Properties:
+      GroupId: !GetAtt Group.GroupId
+      SourceSecurityGroupId: !Ref NodeAppGroup
+      IpProtocol: tcp
+      FromPort: 6787
+      ToPort: 6787
   ProxyToNodes:
     Type: AWS::EC2::SecurityGroupIngress
     Properties:

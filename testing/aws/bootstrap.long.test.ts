@@ -97,6 +97,28 @@ describe('the command relevo on a host', () => {
     assert.equal(status, 0, output);
     assert.equal(output, "proxy-1.x:2379 [ 'get', 'a b' ]\n");
   });
+
+  test.each([
+    ['client', 'proxy-1.x', '--nodes', '172.31.0.11,172.31.0.12'],
+    ['proxy', '172.31.0.11,172.31.0.12'],
+  ])('on a %s, knows the nodes, but only together with the proxies of this host', (...words) => {
+    assert.equal(host.run('bootstrap.sh', ...words, '--plaintext').status, 0);
+    const program = host.path('opt/releases/first/lib/bin/client.mjs');
+    writeFileSync(program, 'console.log(process.env.NODES)\n');
+    const nodesWith = (variables: string) => host.functions(`${variables} "$COMMAND" ls`).output;
+    assert.equal(nodesWith(''), '1=172.31.0.11:6787,2=172.31.0.12:6787\n');
+    assert.equal(nodesWith('RELEVO_ENDPOINTS=other'), '\n');
+    assert.equal(nodesWith('RELEVO_ENDPOINTS=other NODES=its-node'), 'its-node\n');
+  });
+
+  test.each([
+    ['client', 'a b', /'a b' is not an address/],
+    ['proxy', '172.31.0.11', /--nodes is only for a client/],
+  ])('a %s refuses --nodes %s', (role, nodes, problem) => {
+    const { status, output } = host.run('bootstrap.sh', role, 'x', '--nodes', nodes, '--plaintext');
+    assert.equal(status, 2);
+    assert.match(output, problem);
+  });
 });
 
 test('a proxy names its own address to the clients of etcd', () => {

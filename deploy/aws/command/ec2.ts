@@ -163,7 +163,12 @@ export class Ec2 {
   /** Creates the stack, or changes who may reach the hosts. Returns false if there was nothing to do. */
   async prepareStack(publicKey: string, { from, appGroup = '' }: Choices): Promise<boolean> {
     const SshFrom = from ?? `${await findOwnAddress()}/32`;
-    return this.#stack.prepare({ PublicKey: publicKey, SshFrom, AppGroup: appGroup });
+    return this.#stack.prepare({
+      PublicKey: publicKey,
+      SshFrom,
+      AppGroup: appGroup,
+      NodeAppGroup: appGroup,
+    });
   }
 
   /** Leaves out the terminated instances. */

@@ -131,7 +131,8 @@ export async function matchHost(cluster: Cluster, host: Host, release: string): 
     files.push(join(...path));
     return `${INCOMING}/${basename(join(...path))}`;
   };
-  const script = send(folder, FILES.releases, release, 'install.sh');
+  const scriptFile = join(folder, FILES.releases, release, 'install.sh');
+  const script = send(scriptFile);
   const artefact = [
     '--artefact',
     send(folder, FILES.releases, release, ARTEFACT),
@@ -148,6 +149,9 @@ export async function matchHost(cluster: Cluster, host: Host, release: string): 
     send(certificatesOf(folder, host)),
   ];
   if (host.role !== 'client') words.push('--settings', send(folder, FILES.settings));
+  // A host gets the release of its cluster, which may be older than this clone.
+  else if (readFileSync(scriptFile, 'utf8').includes('--nodes'))
+    words.push('--nodes', addressesOf(nodesOf(plan)));
   const archive = host.name === ARCHIVER_HOST ? plan.archive : undefined;
   words.push('--archive', archive ?? 'off');
   if (archive !== undefined) words.push('--archive-env', send(folder, FILES.archiveEnv));

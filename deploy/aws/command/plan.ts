@@ -64,7 +64,7 @@ export interface Restore {
 export interface Choices {
   /** The CIDR block that may use ssh. Without one, it is the current address of this machine. */
   from?: string | undefined;
-  /** The id of the security group that may reach the proxies. */
+  /** The id of the security group that may reach the proxies and the nodes. */
   appGroup?: string | undefined;
   /** `s3://BUCKET/PATH` */
   archive?: string | undefined;

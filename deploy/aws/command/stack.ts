@@ -49,9 +49,12 @@ export class Stack {
     );
   }
 
-  /** Creates or updates the stack. Returns false if it already has these parameters, which the template describes. */
+  /**
+   * Creates or updates the stack. Returns false if it already has these parameters, which the template describes.
+   * Only the parameters are compared, so a new rule needs a parameter of its own to reach an existing stack.
+   */
   async prepare(
-    parameters: Readonly<Record<'PublicKey' | 'SshFrom' | 'AppGroup', string>>,
+    parameters: Readonly<Record<'PublicKey' | 'SshFrom' | 'AppGroup' | 'NodeAppGroup', string>>,
   ): Promise<boolean> {
     const stack = await this.#settle();
     const current = (name: string) =>

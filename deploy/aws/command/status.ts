@@ -11,7 +11,7 @@ import { checkArchive } from './backup.js';
 import type { Cluster } from './cluster.js';
 import { APP, certificatesOf } from './installation.js';
 import { summariseLog } from './log-summary.js';
-import { namesOf, nodesOf, proxiesOf } from './plan.js';
+import { namesOf, nodesOf, proxiesOf, type Host } from './plan.js';
 import { COMMAND, Failure } from './terminal.js';
 
 const KEYS = '/var/lib/relevo/data/keys.txt';
@@ -80,12 +80,14 @@ export function describeRenewal(
 }
 
 export function describeApp({ folder, plan }: Cluster): string {
+  const list = (hosts: readonly Host[], port: number): string =>
+    hosts.map(({ address }) => `${address}:${port}`).join();
   return [
     `A program in the security group ${plan.appGroup} needs:`,
-    `  the addresses         ${proxiesOf(plan)
-      .map(({ address }) => `${address}:2379`)
-      .join()}`,
+    `  the addresses         ${list(proxiesOf(plan), 2379)}`,
     `  a copy of the folder  ${certificatesOf(folder, { name: APP, role: 'client' })}`,
+    "To start while no proxy answers, Relevo's library also needs, after those addresses:",
+    `  the nodes             ${list(nodesOf(plan), 6787)}`,
   ].join('\n');
 }
 

@@ -22,6 +22,7 @@ NODES are the private addresses of all nodes, in the same order on every host:
   --plaintext            use no certificates: everyone who can reach the ports can read and write
   --certificates DIR     use TLS, with the directory that "relevo certs" made for this host
   --disable-tls          with --plaintext: switch TLS off on a host that has it
+  --nodes NODES          with client: the command relevo uses these nodes while no proxy answers
   --settings FILE        your settings for a node or a proxy, as NAME=value; they replace all your earlier ones
   --join                 never found a cluster: join a running one (see "relevo member")
   --moved                this node has moved here with its data, from another address; never use it for a copy

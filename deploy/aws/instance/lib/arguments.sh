@@ -10,7 +10,7 @@ readonly NODE_NAMES=(ada bob cy dee eve)
 # Reports all problems at once, and changes nothing if there is one.
 configure() {
   local role=$1 addresses='' tls='' joins='' name=$1 nodes='' node_id='' endpoints='' problems=()
-  local moved='' disables_tls='' archive
+  local moved='' disables_tls='' client_nodes='' archive
   archive=$(installed ARCHIVE)
   shift
   read_options "$@"
@@ -19,9 +19,11 @@ configure() {
     problems+=("the private addresses are missing, for example: install.sh $role $(example_addresses)")
   elif [[ $role == client ]]; then
     read_proxies
+    read_nodes "$client_nodes"
   else
-    read_nodes
+    read_nodes "$addresses"
   fi
+  if [[ -n $client_nodes && $role != client ]]; then problems+=('--nodes is only for a client'); fi
   if [[ $role == proxy ]]; then endpoints=$(own_addresses | head -n 1):$PROXY_PORT; fi
   if [[ -n $joins && $role != follower ]]; then problems+=('--join is only for a follower'); fi
   if [[ -n $moved && ! -e $DATA_ROOT/data/identity.json ]]; then
@@ -60,7 +62,7 @@ read_options() {
       --moved) moved=yes ;;
       --replace-data) REPLACES_DATA=yes ;;
       --keep-revisions) RESTORE_OPTIONS+=("$1") ;;
-      --archive | --archive-env | --restore | --at | --settings)
+      --archive | --archive-env | --restore | --at | --settings | --nodes)
         if [[ -z ${2:-} || $2 == -* ]]; then
           problems+=("$1 needs a value")
         else
@@ -98,6 +100,7 @@ read_option_with_value() {
       ;;
     --at) RESTORE_OPTIONS+=("$1" "$2") ;;
     --settings) read_settings "$2" ;;
+    --nodes) client_nodes=$2 ;;
   esac
 }
 
@@ -159,11 +162,11 @@ read_proxies() {
   done
 }
 
-# An item is ADDRESS[:PORT] or ID=ADDRESS[:PORT]. Without an id, its place in the list is its id.
+# read_nodes LIST: an item is ADDRESS[:PORT] or ID=ADDRESS[:PORT]. Without an id, its place in the list is its id.
 read_nodes() {
   local items item id address place=0 own before=${#problems[@]}
   own=$(own_addresses)
-  IFS=, read -ra items <<<"$addresses"
+  IFS=, read -ra items <<<"$1"
   for item in "${items[@]}"; do
     place=$((place + 1))
     id=$place address=$item
@@ -175,9 +178,9 @@ read_nodes() {
     address=$(with_port "$address" $NODE_PORT)
     if [[ ,$nodes, == *"=$address,"* || ,$nodes == *",$id="* ]]; then problems+=("'$item' is in the list twice"); fi
     nodes+=${nodes:+,}$id=$address
-    if [[ $role != proxy ]] && grep -qxF "$(resolved "${address%:*}")" <<<"$own"; then node_id=$id; fi
+    if [[ $role == leader || $role == follower ]] && grep -qxF "$(resolved "${address%:*}")" <<<"$own"; then node_id=$id; fi
   done
-  if [[ $role == proxy ]] || ((${#problems[@]} > before)); then return; fi
+  if [[ $role == proxy || $role == client ]] || ((${#problems[@]} > before)); then return; fi
   if [[ -z $node_id ]]; then
     problems+=("the list does not contain this host, whose address is $(paste -sd, <<<"$own"). The list is $addresses; it must have the private addresses of your nodes")
     return

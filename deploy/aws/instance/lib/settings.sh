@@ -120,6 +120,7 @@ encryption_settings() {
 client_settings() {
   # If a node knows no proxy, the command talks to the nodes.
   echo "RELEVO_ENDPOINTS=${ENDPOINTS:-$(sed -E 's/(^|,)[0-9]+=/\1/g' <<<"$NODES")}"
+  if [[ -n $ENDPOINTS && -n $NODES ]]; then echo "NODES=$NODES"; fi
   if is_node; then echo "DATA_DIR=$DATA_ROOT/data"; fi
   if [[ $TLS == on ]]; then echo "TLS_DIR=$SETTINGS/tls"; else echo 'PLAINTEXT=all'; fi
 }

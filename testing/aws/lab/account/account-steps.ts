@@ -240,6 +240,7 @@ const stack: Step<Account> = {
       '2379 from itself',
       `2379 from ${shop}`,
       '6787 from itself',
+      `6787 from ${shop}`,
     ]);
     // moto also gives each instance an unencrypted disk, under the same device name.
     const countDisks = () =>

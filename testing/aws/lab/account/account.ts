@@ -25,7 +25,10 @@ const POLL_MS = 300;
 const COMMAND_MS_MAX = 900_000;
 
 /** The packet filters are fixed. The step `stack` checks that the template opens the same ports. */
-export const INGRESS = [...ingressOfPage(), { from: 'app', to: 'relevo', port: 2379 }];
+export const INGRESS = [
+  ...ingressOfPage(),
+  ...[2379, 6787].map((port) => ({ from: 'app', to: 'relevo', port })),
+];
 
 const LAPTOP_FILES = {
   'usr/local/bin/aws': '#!/bin/sh\nPYTHONPATH=/opt/aws exec python3 -m awscli "$@"\n',

@@ -34,6 +34,8 @@ export interface RunningProxies {
   readonly etcd?: string;
   /** The addresses of the proxies, each as `host:port`. */
   readonly endpoints: readonly string[];
+  /** The addresses of their nodes, at the start. */
+  readonly nodes?: readonly string[];
   /** The certificates for clients on this host, or null if the proxies do not use TLS. */
   readonly tlsDirectory: string | null;
 }
@@ -83,8 +85,8 @@ export function findDirectoryCluster(dataRoot: string): DirectoryCluster {
       '--endpoints HOST:PORT';
     return { type: 'unreachable', problem };
   }
-  const { clusterId, tlsDirectory } = first;
-  return { type: 'running', clusterId, endpoints, tlsDirectory };
+  const { clusterId, nodes = [], tlsDirectory } = first;
+  return { type: 'running', clusterId, endpoints, nodes, tlsDirectory };
 }
 
 /**

@@ -46,7 +46,7 @@ export function runProxy(argv: readonly string[], rules?: RouterRules): Promise<
  * RELEVO_PARENT_PIPE, does this for its own proxies.
  */
 function recordAddress(
-  { host, port, clusterName, backend }: ProxyConfig,
+  { host, port, clusterName, backend, nodes }: ProxyConfig,
   dataRoot: string,
   log: Log,
 ): void {
@@ -56,7 +56,7 @@ function recordAddress(
   // CLUSTER_NAME does not name an etcd cluster, and its id is unknown until a member answers.
   const cluster =
     backend === null
-      ? { clusterId: clusterName }
+      ? { clusterId: clusterName, nodes: nodes.map((node) => endpointText(node.host, node.port)) }
       : { clusterId: null, etcd: backend.addresses.toSorted().join() };
   try {
     const running = { processId: process.pid, ...cluster, endpoints, tlsDirectory: null };

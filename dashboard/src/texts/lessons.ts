@@ -90,10 +90,11 @@ export const LESSON_TEXTS = {
     'Si el líder falla, la mayoría elige a otro. Con plazos aleatorios, rara vez hay empate.',
     'Si le leader tombe, la majorité en élit un autre. Grâce aux délais aléatoires, les égalités sont rares.',
   ],
-  'The proxy finds the leader, spreads the reads, and holds requests during elections.': [
-    'El proxy localiza al líder, reparte las lecturas y retiene las peticiones durante una elección.',
-    'Le proxy trouve le leader, répartit les lectures et fait patienter les requêtes pendant une élection.',
-  ],
+  'The proxy finds the leader, spreads the reads, and holds requests during elections. If it dies, our client asks the nodes.':
+    [
+      'El proxy localiza al líder, reparte las lecturas y retiene las peticiones durante una elección. Si se cae, nuestro cliente acude a los nodos.',
+      'Le proxy trouve le leader, répartit les lectures et fait patienter les requêtes pendant une élection. S’il tombe en panne, notre client s’adresse aux nœuds.',
+    ],
   'Continue in a terminal, in Relevo’s folder': [
     'Para seguir, abra una terminal en la carpeta de Relevo',
     'Pour continuer, ouvrez un terminal dans le dossier de Relevo',

@@ -10,7 +10,10 @@ const POINTS: readonly (readonly [symbol: string, text: Text])[] = [
     roleIcon('candidate'),
     'If the leader fails, a majority elects another. Random timeouts make ties rare.',
   ],
-  ['⇄', 'The proxy finds the leader, spreads the reads, and holds requests during elections.'],
+  [
+    '⇄',
+    'The proxy finds the leader, spreads the reads, and holds requests during elections. If it dies, our client asks the nodes.',
+  ],
 ];
 
 export function Summary() {

@@ -31,7 +31,8 @@ export class ClusterClient {
     // Omit `network.close`, because it would close the TLS identity that the proxy still uses.
     const toNode: Transport = { dial: (endpoint, events) => network.dial(endpoint, events) };
     const transport = withAnswerLimit(via === 'proxy' ? this.proxyTransport : toNode);
-    const options = { timeoutMs: CALL_TIMEOUT_MS, token: this.token };
+    // The page says which way a request took, so the client must take no other.
+    const options = { timeoutMs: CALL_TIMEOUT_MS, token: this.token, proxyOnly: true };
     const relevo = await Relevo.over(transport, [address], options);
     try {
       return await use(relevo);

@@ -1,6 +1,6 @@
 /**
- * The I/O around the pure state machine `ClientSession`. `Calls` gives the state machine a clock, a timer and a
- * connection (`Link`), and turns the results into promises. Its own life cycle is a `Phase`.
+ * The I/O around the pure state machine `ClientSession`. `Calls` gives the state machine a clock, a timer and
+ * connections (`Links`), and turns the results into promises. Its own life cycle is a `Phase`.
  *
  * The methods come in this order: calls and their login, watches, closing, results, events and the timer, dialling.
  */
@@ -8,19 +8,14 @@ import { once, setMaxListeners } from 'node:events';
 // The global `performance` is a getter, which costs time at each call.
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
-import {
-  RequestKind,
-  type Caller,
-  type Reply,
-  type Request,
-  type Welcome,
-} from '#core/envelope/frames.js';
+import { RequestKind, type Caller } from '#core/envelope/frames.js';
 import { METHODS } from '#core/api/methods.js';
 import { IdMap } from '#core/collections/id-map.js';
 import { sleepUnlessAborted, TIMER_MS_MAX } from '#runtime/timers/timers.js';
 import { ConnectWait } from './connect-wait.js';
 import { timeoutUntil } from './durations.js';
 import { hasCode, RelevoError } from './error.js';
+import { Links } from './links.js';
 import { formatRequestId } from './request-id.js';
 import type { Done } from './results.js';
 import { Inbox } from '../session/inbox.js';
@@ -35,8 +30,8 @@ import {
   type Settlement,
 } from '../session/session-types.js';
 import { hasSlept } from './sleep-detection.js';
-import type { Link, Transport } from './transport.js';
-import type { Peer } from './types.js';
+import type { Transport } from './transport.js';
+import type { ClientOptions, Peer } from './types.js';
 
 /** The part of an AbortSignal that a call uses. */
 export interface CancelSignal {
@@ -176,25 +171,18 @@ interface Closers {
   withTimeLeft: number;
 }
 
-/**
- * The session may dial and hang up in any phase before `closed`. `#dial` goes from `down` to `dialing`, and
- * `#becomeConnected` from there to `up`. `#loseConnection` and `#hangUp` go from both to `down`.
- */
-type Connection =
-  | { readonly name: 'down' }
-  | { readonly name: 'dialing'; readonly link: Link }
-  | { readonly name: 'up'; readonly link: Link; readonly peer: Peer };
+/** Whether and where the client may go on without a proxy. */
+export type FallbackOptions = Pick<ClientOptions, 'proxyOnly' | 'nodes' | 'nodesOf'>;
 
 export class Calls {
-  readonly #endpoints: readonly string[];
   readonly #transport: Transport;
+  readonly #links: Links;
   readonly #session: ClientSession;
   /** The default timeout of a call. */
   readonly timeoutMs: number;
   #login: UserLogin | null = null;
 
   #phase: Phase = { name: 'open' };
-  #connection: Connection = { name: 'down' };
   /** These announce that the phase has left `open`, and that it has reached `closed`. */
   readonly #announcements = { closing: new AbortController(), closed: new AbortController() };
 
@@ -222,25 +210,28 @@ export class Calls {
   #timer: NodeJS.Timeout | undefined;
   #timerAt = Infinity;
 
-  constructor(endpoints: readonly string[], transport: Transport, timeoutMs: number) {
-    this.#endpoints = endpoints;
+  constructor(
+    endpoints: readonly string[],
+    transport: Transport,
+    timeoutMs: number,
+    { proxyOnly = false, nodes, nodesOf }: FallbackOptions = {},
+  ) {
     this.#transport = transport;
+    const links = new Links(transport, {
+      catchUp: () => this.#catchUp(),
+      handle: (event, now) => this.#handleLinkEvent(event, now),
+    });
+    this.#links = links;
     this.timeoutMs = timeoutMs;
     // Each waiting update, each lease that is kept alive, and each watch that waits for a login listens.
     setMaxListeners(0, this.closed, this.closing);
     const seed = Math.floor(Math.random() * 2 ** 32);
-    const config = {
-      ...SESSION_DEFAULTS,
-      endpoints: endpoints.length,
-      timeoutMs,
-      seed,
-    };
+    const config = { ...SESSION_DEFAULTS, endpoints, nodes, nodesOf, timeoutMs, seed };
     this.#session = new ClientSession(config, {
-      dial: (endpoint) => this.#dial(this.#endpoints[endpoint] ?? ''),
-      hangUp: () => this.#hangUp(),
-      send: (requests: Request[]) => {
-        if (this.#connection.name !== 'down') this.#connection.link.send(requests);
-      },
+      dial: (address) => links.dial(address),
+      hangUp: () => links.hangUp(),
+      send: (requests) => links.send(requests),
+      spare: proxyOnly ? undefined : links.spare,
       message: (callId, number, payload, position) => {
         const waiter = this.#waiters.get(callId);
         if (waiter === undefined)
@@ -275,7 +266,16 @@ export class Calls {
   }
 
   get peer(): Peer | null {
-    return this.#connection.name === 'up' ? this.#connection.peer : null;
+    return this.#links.peer;
+  }
+
+  get knownNodes(): readonly string[] {
+    return this.#session.addresses.nodes;
+  }
+
+  get proxyProblem(): string | null {
+    const { addresses, isAtLastResort } = this.#session;
+    return isAtLastResort ? addresses.describeFailures(addresses.endpoints) : null;
   }
 
   /** Until then, a missing connection may mean a wrong setup. So nothing may wait for it without a limit. */
@@ -285,7 +285,7 @@ export class Calls {
 
   /** If a timeout comes while there is no connection, this adds the cause to its message. Other errors stay. */
   explainTimeout<Failure>(error: Failure): Failure | RelevoError {
-    if (!hasCode(error, 'timeout') || this.#connection.name === 'up') return error;
+    if (!hasCode(error, 'timeout') || this.peer !== null) return error;
     const text = `${error.message}. ${this.#session.connectionStatus}`;
     return new RelevoError(error.code, error.outcome, text, error.requestId);
   }
@@ -661,7 +661,10 @@ export class Calls {
 
     const now = performance.now();
     const clockOffsetMs = Date.now() - now;
-    if (hasSlept(this.#clockOffsetMs, clockOffsetMs)) this.#session.handle({ type: 'woke' }, now);
+    if (hasSlept(this.#clockOffsetMs, clockOffsetMs)) {
+      this.#session.handle({ type: 'woke' }, now);
+      this.#armTimer();
+    }
     this.#clockOffsetMs = clockOffsetMs;
     return now;
   }
@@ -690,7 +693,7 @@ export class Calls {
   /** Resolves with the first connection, or rejects with a RelevoError. A call also connects by itself. */
   connect(signal: AbortSignal | undefined): Promise<void> {
     return new Promise<void>((resolve, reject) => {
-      const wait = new ConnectWait(this.#endpoints, this.timeoutMs, signal, (failure) => {
+      const wait = new ConnectWait(this.#session.addresses, this.timeoutMs, signal, (failure) => {
         this.#connectWaits.delete(wait);
         if (failure === null) resolve();
         else reject(failure);
@@ -702,57 +705,15 @@ export class Calls {
     });
   }
 
-  #dial(endpoint: string): void {
-    // The handlers ignore late events of a link that was closed or replaced.
-    const isCurrent = (): boolean =>
-      this.#connection.name !== 'down' && this.#connection.link === link;
-    const link: Link = this.#transport.dial(endpoint, {
-      connected: (welcome) => {
-        if (isCurrent()) this.#becomeConnected(link, endpoint, welcome);
-      },
-      lost: (reason, rejected) => {
-        if (isCurrent()) this.#loseConnection(reason, rejected);
-      },
-      receiving: () => {
-        if (isCurrent()) this.#handle({ type: 'receiving' });
-      },
-      replies: (replies: readonly Reply[]) => {
-        if (isCurrent()) this.#handle({ type: 'replies', replies });
-      },
-    });
-    this.#connection = { name: 'dialing', link };
-  }
-
-  #becomeConnected(link: Link, endpoint: string, welcome: Welcome): void {
-    const { name, nodeId, clusterId } = welcome;
-    this.#connection = { name: 'up', link, peer: { endpoint, name, nodeId, clusterId } };
-    this.#handle({ type: 'connected', welcome });
-    for (const wait of this.#connectWaits) wait.onConnected();
-  }
-
-  /**
-   * Reports the loss to the session, unless the session leaves the link by itself first:
-   * 1. The computer wakes from a sleep, and the first event is the loss of the old link.
-   * 2. `#catchUp` reports the sleep. The session hangs up, and dials a new link.
-   * 3. The session would take `lost` for the loss of the new link. It would dial again, and never close that link.
-   */
-  #loseConnection(reason: string, rejected: boolean): void {
-    const down: Connection = { name: 'down' };
-    this.#connection = down;
-
-    const now = this.#catchUp();
-    // `#hangUp` and `#dial` each store a new object.
-    const hasSessionLeftLink = this.#connection !== down;
-    if (!hasSessionLeftLink) this.#session.handle({ type: 'lost', reason, rejected }, now);
+  #handleLinkEvent(event: SessionEvent, now: number): void {
+    this.#session.handle(event, now);
     this.#armTimer();
+    if (this.#connectWaits.size === 0) return;
 
-    for (const wait of this.#connectWaits) wait.onLost(reason, rejected);
-  }
-
-  #hangUp(): void {
-    const connection = this.#connection;
-    this.#connection = { name: 'down' };
-    if (connection.name !== 'down') connection.link.close();
+    for (const wait of this.#connectWaits) {
+      if (this.peer !== null) wait.onConnected();
+      else if (event.type === 'lost') wait.onLost(event.reason, event.rejected);
+    }
   }
 }
 

@@ -1,22 +1,24 @@
-/** One wait for a connection, across any number of dials. Its error says why the last dial failed. */
+/** One wait for a connection, across any number of dials. Its error says why each address has failed. */
+import type { Addresses } from '../session/addresses.js';
 import { RelevoError } from './error.js';
 
+type Tried = Pick<Addresses, 'endpoints' | 'describeFailures'>;
+
 export class ConnectWait {
-  readonly #endpoints: readonly string[];
+  readonly #addresses: Tried;
   readonly #signal: AbortSignal | undefined;
   readonly #onEnd: (failure: RelevoError | null) => void;
   readonly #timer: NodeJS.Timeout;
-  #lastReason = 'no answer yet';
   #rejectionsInARow = 0;
 
   /** `onEnd` gets null if a dial has succeeded. If `signal` is aborted already, the owner must call `cancel`. */
   constructor(
-    endpoints: readonly string[],
+    addresses: Tried,
     timeoutMs: number,
     signal: AbortSignal | undefined,
     onEnd: (failure: RelevoError | null) => void,
   ) {
-    this.#endpoints = endpoints;
+    this.#addresses = addresses;
     this.#signal = signal;
     this.#onEnd = onEnd;
     this.#timer = setTimeout(() => this.#timeOut(timeoutMs), timeoutMs);
@@ -29,19 +31,26 @@ export class ConnectWait {
 
   /** Ends the wait when all endpoints have rejected this client, because they would do so again. */
   onLost(reason: string, rejected: boolean): void {
-    this.#lastReason = reason;
     this.#rejectionsInARow = rejected ? this.#rejectionsInARow + 1 : 0;
-    if (this.#rejectionsInARow < this.#endpoints.length) return;
+    if (this.#rejectionsInARow < this.#addresses.endpoints.length) return;
     this.#end(new RelevoError('wrong-cluster', 'refused', reason));
   }
 
   readonly cancel = (): void => {
-    const text = `connecting to ${this.#endpoints.join(', ')} was cancelled: ${this.#lastReason}`;
+    const text = `connecting to ${this.#targets} was cancelled: ${this.#failures}`;
     this.#end(new RelevoError('cancelled', 'not-done', text));
   };
 
+  get #targets(): string {
+    return this.#addresses.endpoints.join(', ');
+  }
+
+  get #failures(): string {
+    return this.#addresses.describeFailures() || 'no answer yet';
+  }
+
   #timeOut(timeoutMs: number): void {
-    const text = `no connection to ${this.#endpoints.join(', ')} within ${timeoutMs} ms: ${this.#lastReason}`;
+    const text = `no connection to ${this.#targets} within ${timeoutMs} ms: ${this.#failures}`;
     this.#end(new RelevoError('timeout', 'not-done', text));
   }
 

@@ -7,7 +7,7 @@ import type { Encodable } from '#core/protobuf/index.js';
 import { RangeResponse, type RequestOp } from '#proto/generated/messages.js';
 import { AuthCalls, type Auth } from './auth.js';
 import { asOneCall, callAndConvert, callMethod, callWithPairs } from './call-method.js';
-import { Calls, type MessageReader } from './calls.js';
+import { Calls, type FallbackOptions, type MessageReader } from './calls.js';
 import { ClusterCalls } from './cluster.js';
 import { checkArguments } from './argument-checks.js';
 import { SESSION_DEFAULTS } from '../session/session-types.js';
@@ -47,7 +47,7 @@ import {
   CONNECT_SIGNATURES,
   KEYS_SIGNATURES,
 } from './signatures.js';
-import { networkTransport, rejectingTransport, type Transport } from './transport.js';
+import { networkTransport, onlyLoopback, rejectingTransport, type Transport } from './transport.js';
 import type {
   CallOptions,
   ClientOptions,
@@ -136,6 +136,9 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
    * connection breaks, the next endpoint is tried. An endpoint that is `undefined` fails each call, but not the
    * constructor, so that a program can be built without its environment variables.
    *
+   * While no proxy serves, the client uses a node, and then returns to a proxy. It learns the nodes from the proxy. To
+   * start during such an outage, list the nodes after the proxies.
+   *
    * @throws `plaintext` if an endpoint needs TLS. A `TypeError` for an invalid argument. An `Error` with the name
    * `TlsProblem` for an invalid TLS file.
    * @example
@@ -166,7 +169,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
       ? { addresses: [...(endpoints as readonly string[])], transport: givenTransport }
       : prepareNetwork(endpoints, options);
     const { timeoutMs = SESSION_DEFAULTS.timeoutMs, user } = options;
-    const calls = new Calls(addresses, transport, timeoutMs);
+    const calls = new Calls(addresses, transport, timeoutMs, options);
     this.#login = user === undefined ? null : new Login(user, calls);
     if (this.#login !== null) calls.useLogin(this.#login);
     this.#calls = calls;
@@ -209,12 +212,12 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   static async over(
     transport: Transport,
     endpoints: readonly string[],
-    options: Pick<ConnectOptions, 'timeoutMs' | 'signal' | 'user'> & {
+    options: Pick<ConnectOptions, 'timeoutMs' | 'signal' | 'user' | keyof FallbackOptions> & {
       readonly token?: string | undefined;
     } = {},
   ): Promise<Relevo> {
-    const { timeoutMs, user, token, signal } = options;
-    const relevo = new Relevo(endpoints, { timeoutMs, user }, transport);
+    const { timeoutMs, user, token, signal, proxyOnly, nodes, nodesOf } = options;
+    const relevo = new Relevo(endpoints, { timeoutMs, user, proxyOnly, nodes, nodesOf }, transport);
     if (token !== undefined && user === undefined)
       relevo.#calls.useLogin({ token, first: null, withToken: (send) => send(token, null) });
     return relevo.#connect(signal);
@@ -232,7 +235,10 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     }
   }
 
-  /** The proxy or node that this client is connected to, or null while there is no connection. */
+  /**
+   * The proxy or node that this client is connected to, or null while there is no connection. While the client has no
+   * proxy and uses a node instead, `peer.nodeId` is not 0.
+   */
   get peer(): Peer | null {
     return this.#calls.peer;
   }
@@ -560,7 +566,9 @@ function prepareNetwork(endpoints: unknown, options: ClientOptions) {
   const tlsOptions = scheme === 'https' ? { tls: options.tls ?? {} } : options;
   const identity = chooseIdentity(addresses, tlsOptions);
   const { name = 'relevo client', clusterId = '' } = options;
-  return { addresses, transport: networkTransport(name, clusterId, identity) };
+  const transport = networkTransport(name, clusterId, identity);
+  const mayLeaveMachine = identity !== null || options.plaintext === true;
+  return { addresses, transport: mayLeaveMachine ? transport : onlyLoopback(transport) };
 }
 
 /** `put` and `get` are not `async`, to save allocations, so they must turn exceptions into rejections. */

@@ -185,6 +185,9 @@ const CLIENT_FIELDS = {
   user: options<Api.User>({ name: TEXT, password: TEXT }),
   name: ANY,
   clusterId: optional(TEXT),
+  proxyOnly: FLAG,
+  nodes: ANY,
+  nodesOf: ANY,
 };
 
 export const CLIENT_OPTIONS = options<Api.ClientOptions>(CLIENT_FIELDS);

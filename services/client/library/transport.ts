@@ -3,7 +3,8 @@
  * transport below. A proxy, which calls its own router, and the tests have transports in memory.
  */
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
-import type { TlsIdentity } from '#runtime/tls/index.js';
+import { hostOf } from '#runtime/text/addresses.js';
+import { isLoopback, type TlsIdentity } from '#runtime/tls/index.js';
 import { PeerKind } from '#proto/generated/relevo/v1/envelope.js';
 import { dialEnvelopeStream, type EnvelopeStreamEvents } from '#runtime/rpc/envelope/dial.js';
 import { GREETING_TIMEOUT_MS } from '#runtime/rpc/transport/channel-options.js';
@@ -15,6 +16,8 @@ import { PROGRAM } from '#core/identity/versions.js';
  */
 export interface LinkEvents {
   connected(welcome: Welcome): void;
+  /** The origin or the nodes have changed. */
+  updated?(welcome: Welcome): void;
   /** `rejected` means that the other side refused us, and would do so again. This is not called after `close()`. */
   lost(reason: string, rejected: boolean): void;
   replies(replies: readonly Reply[]): void;
@@ -49,6 +52,7 @@ export function networkTransport(
       const handlers: EnvelopeStreamEvents = {
         connecting: () => events.receiving?.(),
         connected: (welcome) => events.connected(welcome),
+        updated: (welcome) => events.updated?.(welcome),
         lost: (end) => events.lost(end.message, end.rejected),
         replies: (replies) => events.replies(replies),
         receiving: () => events.receiving?.(),
@@ -58,6 +62,16 @@ export function networkTransport(
       return dialEnvelopeStream(endpoint, greeting, handlers, { identity, timeout });
     },
     close: () => identity?.close(),
+  };
+}
+
+/** Keeps unencrypted connections on this machine. The endpoints were checked before, but a learned node was not. */
+export function onlyLoopback(transport: Transport): Transport {
+  const refusal = rejectingTransport('it is on another machine, which needs TLS or `plaintext`');
+  return {
+    ...transport,
+    dial: (address, events) =>
+      (isLoopback(hostOf(address)) ? transport : refusal).dial(address, events),
   };
 }
 

@@ -49,6 +49,23 @@ export interface ClientOptions {
   readonly plaintext?: boolean | undefined;
   /** The user of all requests. Needed if the cluster has authentication enabled. */
   readonly user?: User | undefined;
+  /**
+   * Keeps the client with its proxies. By default, it uses a node while all of them are gone, silent, stopping or cut
+   * off. Default: false.
+   */
+  readonly proxyOnly?: boolean | undefined;
+  /**
+   * The `host:port` of nodes, as the last resort until a proxy has named its own.
+   *
+   * @internal
+   */
+  readonly nodes?: readonly string[] | undefined;
+  /**
+   * The cluster to which `nodes` must belong. Without it, they are trusted like the endpoints.
+   *
+   * @internal
+   */
+  readonly nodesOf?: { readonly clusterId: string; readonly origin: number } | undefined;
 }
 
 /** The options of {@link Relevo.connect}. */

@@ -1,15 +1,20 @@
 /**
  * Decides which endpoint `ClientSession` dials, and when. After a lost connection it fails over at once. When all
  * endpoints have failed, it retries with exponential backoff and jitter. The peer is the connected proxy or node.
+ * It dials only endpoints. A connection to a last resort comes from `fallback.ts`.
  */
 import { connectTimeoutMs } from '#core/failure-detector/connect-timeout.js';
 import type { Welcome } from '#core/envelope/frames.js';
 import { Stopwatch } from '#core/failure-detector/stopwatch.js';
+import type { Addresses } from './addresses.js';
+import { Jitter } from './jitter.js';
 import type { SessionConfig, SessionPorts } from './session-types.js';
 import { backoffMs } from './retry-policy.js';
 
 /** In the phase `idle`, no connection is needed yet. In `pausing`, the dialer waits until `dueAt`. */
 export type Phase = 'idle' | 'dialing' | 'up' | 'pausing' | 'closed';
+
+export const NO_ANSWER = 'the server did not answer';
 
 /** This is longer than an election, so that a failover of the leader does not make clients change their proxy. */
 const REPLY_TIMEOUT_MS_MIN = 2_500;
@@ -19,25 +24,26 @@ const REPLY_TIMEOUT_MS_MAX = 40_000;
  * slow.
  */
 const DIAL_TIMEOUT_MS_MIN = 700;
-/** The backoff varies by this fraction in both directions, so that clients do not all dial at the same time. */
-const JITTER = 0.25;
-const JITTER_STEPS = 1024;
+/** A step of a dial that takes this long is a reason to look for a node. */
+const SLOW_STEP_MS = 400;
 /** A peer that answers no call is dialled again at most this often in a row. */
 const REDIALS_MAX = 5;
 
 export class Dialer {
   readonly #config: SessionConfig;
   readonly #ports: SessionPorts;
+  readonly #addresses: Addresses;
   #phase: Phase = 'idle';
   #hasEverConnected = false;
   #redialAt = 0;
   #peerIsNode = false;
   #peerHasLocalSessions = false;
   #redials = 0;
-  #lastFailureReason = '';
   #replyTimeoutMs = REPLY_TIMEOUT_MS_MIN;
-  #endpointIndex = 0;
-  /** The stopwatch for the current step of the dial, or null if there is no other endpoint to fail over to. */
+  /** The address of the peer, or of the next dial. */
+  #address: string;
+  #isAtLastResort = false;
+  /** The stopwatch for the current step of the dial, or null if there is no other peer to fail over to. */
   #dialStopwatch: Stopwatch | null = null;
   #previousStepMs = 0;
   /** How long the last successful dial has waited for its greeting. */
@@ -47,17 +53,38 @@ export class Dialer {
   #leftIsolatedPeerAt = -Infinity;
   /** The number of dials that failed since the last connection. */
   #failedDials = 0;
-  /** The state of a random number generator (xorshift32); never 0. */
-  #randomState: number;
+  readonly #jitter: Jitter;
 
-  constructor(config: SessionConfig, ports: SessionPorts) {
+  constructor(config: SessionConfig, ports: SessionPorts, addresses: Addresses) {
+    this.#addresses = addresses;
+    this.#address = addresses.endpoints[0] ?? '';
     this.#config = config;
     this.#ports = ports;
-    this.#randomState = config.seed >>> 0 || 1;
+    this.#jitter = new Jitter(config.seed);
   }
 
   get phase(): Phase {
     return this.#phase;
+  }
+
+  get address(): string {
+    return this.#address;
+  }
+
+  /** Whether the client is connected to a node instead of its endpoints. */
+  get isAtLastResort(): boolean {
+    return this.#isAtLastResort;
+  }
+
+  /** Whether the client can simply hang up and dial the next endpoint. */
+  get hasOtherEndpoint(): boolean {
+    return this.#addresses.endpoints.length > 1 && !this.#isAtLastResort;
+  }
+
+  /** Whether a dial has failed since the last connection, or the current one is slow. */
+  get isFailing(): boolean {
+    const isSlow = this.#phase === 'dialing' && this.#dialStopwatch?.hasReached(SLOW_STEP_MS);
+    return this.#failedDials > 0 || isSlow === true;
   }
 
   /**
@@ -94,10 +121,10 @@ export class Dialer {
 
   /** The state of the connection, as a sentence for an error message. */
   get status(): string {
-    if (this.#phase === 'up') return 'The connection is open.';
-    return this.#lastFailureReason === ''
-      ? 'There is no connection yet.'
-      : `There is no connection: ${this.#lastFailureReason}.`;
+    const failures = this.#addresses.describeFailures();
+    if (this.#phase === 'up')
+      return `The connection is open.${failures === '' ? '' : ` Other attempts failed: ${failures}.`}`;
+    return failures === '' ? 'There is no connection yet.' : `There is no connection: ${failures}.`;
   }
 
   doubleReplyTimeout(): void {
@@ -123,7 +150,8 @@ export class Dialer {
   checkDialTimeout(now: number): boolean {
     if (this.#dialStopwatch === null) return false;
     this.#dialStopwatch.step(now);
-    const rounds = Math.floor(this.#slowDials / this.#config.endpoints);
+    if (!this.hasOtherEndpoint) return false;
+    const rounds = Math.floor(this.#slowDials / this.#addresses.endpoints.length);
     const limitMs = connectTimeoutMs(DIAL_TIMEOUT_MS_MIN * 2 ** rounds, this.#lastGreetingMs);
     if (!this.#dialStopwatch.hasReached(limitMs)) return false;
     this.#slowDials += 1;
@@ -137,8 +165,16 @@ export class Dialer {
 
   dial(now: number): void {
     this.#phase = 'dialing';
-    this.#dialStopwatch = this.#config.endpoints > 1 ? new Stopwatch(now) : null;
-    this.#ports.dial(this.#endpointIndex);
+    const hasOtherPeer = this.hasOtherEndpoint || this.#addresses.hasLastResort;
+    this.#dialStopwatch = hasOtherPeer ? new Stopwatch(now) : null;
+    this.#ports.dial(this.#address);
+  }
+
+  /** Takes over the connection of the spare link. `onConnected` must follow. */
+  adopt(address: string): void {
+    this.#address = address;
+    this.#isAtLastResort = !this.#addresses.endpoints.includes(address);
+    this.#dialStopwatch = null;
   }
 
   /** Restarts the timeout of a dial, because the peer has completed a step of the handshake. */
@@ -164,10 +200,11 @@ export class Dialer {
    * endpoint that was lost.
    */
   onLost(reason: string, now: number, pauseMsMin: number, prefersSamePeer: boolean): void {
+    this.#addresses.recordFailure(this.#address, reason);
+    this.#isAtLastResort = false;
     const keepsEndpoint = prefersSamePeer && this.#redials < REDIALS_MAX;
     this.#redials = keepsEndpoint ? this.#redials + 1 : 0;
     const backoffPauseMs = keepsEndpoint ? 0 : this.#advanceEndpoint(this.#phase === 'up');
-    this.#lastFailureReason = reason;
     this.#phase = 'pausing';
     this.#redialAt = now + Math.max(backoffPauseMs, pauseMsMin);
   }
@@ -183,23 +220,14 @@ export class Dialer {
 
   /** Moves to the next endpoint, and returns the pause before the next dial, in milliseconds. */
   #advanceEndpoint(wasConnected: boolean): number {
-    const { endpoints } = this.#config;
-    this.#endpointIndex = (this.#endpointIndex + 1) % endpoints;
+    const { endpoints } = this.#addresses;
+    // After a node, which is not in the list, comes the first endpoint.
+    this.#address = endpoints[(endpoints.indexOf(this.#address) + 1) % endpoints.length] ?? '';
     if (wasConnected) return 0;
     this.#failedDials += 1;
-    if (this.#failedDials < endpoints) return 0;
+    if (this.#failedDials < endpoints.length) return 0;
     // A round is one failed attempt at each endpoint. The first round is followed by the shortest backoff.
-    const round = Math.floor(this.#failedDials / endpoints) - 1;
-    const fraction = (this.#nextRandom() % JITTER_STEPS) / JITTER_STEPS;
-    return backoffMs(this.#config, round) * (1 - JITTER + 2 * JITTER * fraction);
-  }
-
-  #nextRandom(): number {
-    let x = this.#randomState;
-    x ^= x << 13;
-    x ^= x >>> 17;
-    x ^= x << 5;
-    this.#randomState = x >>> 0;
-    return this.#randomState;
+    const round = Math.floor(this.#failedDials / endpoints.length) - 1;
+    return this.#jitter.vary(backoffMs(this.#config, round));
   }
 }

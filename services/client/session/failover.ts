@@ -1,6 +1,7 @@
 /**
  * Decides when `ClientSession` leaves its peer. The session then hangs up and retries its calls, and `Dialer` chooses
- * the endpoint. A client with only one endpoint sends no pings, and never fails over.
+ * the endpoint. A client without another endpoint keeps its connection. It only records the `health` of its peer, for
+ * `fallback.ts`. If it knows no nodes either, it sends no pings.
  *
  * Usually any peer can deduplicate a retried write. But a proxy in front of etcd has local sessions:
  * 1. The client sends a write to proxy A.
@@ -22,10 +23,11 @@ import { reasonOf } from '#core/api/messages.js';
 import type { IdMap } from '#core/collections/id-map.js';
 import { emptyRequest, Outcome, RequestKind, type Reply } from '#core/envelope/frames.js';
 import type { OutgoingCalls } from '#core/envelope/outgoing-calls.js';
+import type { Addresses } from './addresses.js';
 import type { Dialer } from './dialer.js';
 import type { PendingCall } from './pending-call.js';
 import { Pings } from './pings.js';
-import { shouldFailOver } from './retry-policy.js';
+import { Health, healthOf, isRejection, shouldFailOver } from './retry-policy.js';
 import type { SessionConfig } from './session-types.js';
 
 /** While pings run, events are closer together than this. A longer gap means that the event loop was blocked. */
@@ -49,6 +51,7 @@ interface PendingFailover {
 
 export class Failover {
   readonly #config: SessionConfig;
+  readonly #addresses: Addresses;
   readonly #dialer: Dialer;
   readonly #outgoing: OutgoingCalls<PendingCall>;
   /** The session's unsettled calls. This class only reads them. */
@@ -57,14 +60,18 @@ export class Failover {
   /** The time since which the peer has been reporting that it has lost contact with the cluster, or null. */
   #isolatedSince: number | null = null;
   #pending: PendingFailover | null = null;
+  /** What the peer has last said about itself. */
+  #reportedHealth: Health = Health.serves;
 
   constructor(
     config: SessionConfig,
+    addresses: Addresses,
     dialer: Dialer,
     outgoing: OutgoingCalls<PendingCall>,
     calls: IdMap<PendingCall>,
   ) {
     this.#config = config;
+    this.#addresses = addresses;
     this.#dialer = dialer;
     this.#outgoing = outgoing;
     this.#calls = calls;
@@ -73,6 +80,10 @@ export class Failover {
   /** While a failover is pending, the session sends no more calls. */
   get pending(): Readonly<PendingFailover> | null {
     return this.#pending;
+  }
+
+  get health(): Health {
+    return this.#pings.isOverdue ? Health.gone : this.#reportedHealth;
   }
 
   /** Whether writes are in flight that would have an unknown outcome at any other peer. */
@@ -90,11 +101,17 @@ export class Failover {
 
   onConnected(now: number): void {
     this.#isolatedSince = null;
+    this.#reportedHealth = Health.serves;
     this.#pings.onConnected(this.#dialer.roundTripMs, now);
   }
 
   onLost(): void {
     this.#pending = null;
+  }
+
+  /** An endpoint has served on the spare link. An idle client would not notice that its peer has recovered. */
+  onEndpointServes(): void {
+    this.#reportedHealth = Health.serves;
   }
 
   /** Bytes arrive from the peer, so all timeouts start again. */
@@ -109,19 +126,37 @@ export class Failover {
     this.#outgoing.quietSince = now;
     this.#dialer.onCallAnswered();
 
-    if (hasQuorum) this.#isolatedSince = null;
+    if (hasQuorum) {
+      this.#isolatedSince = null;
+      this.#addresses.onServed();
+      // A peer that is stopping still answers the calls that it has accepted.
+      if (this.#reportedHealth === Health.cutOff) this.#reportedHealth = Health.serves;
+    }
     // A proxy without a majority still sends other replies. They must not postpone the next ping.
     if (hasQuorum || this.#pings.isPending) this.#pings.onReply(now);
   }
 
-  onPong({ outcome, message }: Reply, now: number): void {
+  /** Learns about the peer from a call or a ping that has failed. */
+  onFailure(reply: Reply): void {
+    // A proxy would use another node, instead of one with a full disk.
+    const isUnfit = reply.code === 'disk-full' && this.#dialer.isAtLastResort;
+    if (isRejection(reply)) this.#addresses.onRejected();
+    else if (isUnfit || reply.code === 'stopping' || reply.code === 'no-leader')
+      this.#reportedHealth = healthOf(reply);
+  }
+
+  onPong({ outcome, code, message }: Reply, now: number): void {
     this.#pings.onReply(now);
 
     // A peer answers a ping with "not done" if it has lost contact with the cluster.
     if (outcome !== Outcome.notDone) {
       this.#isolatedSince = null;
+      this.#reportedHealth = Health.serves;
       return;
     }
+    // A proxy that is stopping finishes its calls first, and then closes the connection.
+    const isFinishing = code === 'stopping' && !this.#dialer.peerIsNode;
+    if (isFinishing || !this.#dialer.hasOtherEndpoint) return;
 
     this.#isolatedSince ??= now;
     const isInGrace = now < this.#isolatedSince + BOUND_PEER_GRACE_MS;
@@ -132,7 +167,7 @@ export class Failover {
 
   /** Requests a failover if another peer may succeed where this one has failed. */
   onRetryableFailure(reply: Reply, now: number): void {
-    if (this.#config.endpoints === 1 || !shouldFailOver(reply.code)) return;
+    if (!this.#dialer.hasOtherEndpoint || !shouldFailOver(reply.code)) return;
 
     const pauseMs = reply.code === 'stopping' ? 0 : this.#config.retryMsMin;
     const earlier = this.#pending;
@@ -169,9 +204,8 @@ export class Failover {
   /** Returns when to send or check a ping. It is Infinity if no call is open, or if there is no other peer. */
   pingAt(): number {
     const { open, unanswered } = this.#outgoing;
-    return this.#config.endpoints > 1 && open.size > 0
-      ? this.#pings.dueAt(unanswered > 0)
-      : Infinity;
+    const hasOtherPeer = this.#dialer.hasOtherEndpoint || this.#addresses.hasLastResort;
+    return hasOtherPeer && open.size > 0 ? this.#pings.dueAt(unanswered > 0) : Infinity;
   }
 
   pingIfDue(now: number): void {
@@ -180,17 +214,19 @@ export class Failover {
     this.#outgoing.batch.push(emptyRequest(PING_ID, RequestKind.ping));
   }
 
-  /** Advances the stopwatch of the dial or the ping, and returns whether it has timed out. */
+  /** Advances the stopwatch of the dial or the ping, and returns whether the session must hang up. */
   checkTimeout(now: number): boolean {
     if (this.#dialer.phase === 'dialing') return this.#dialer.checkDialTimeout(now);
-    return this.pingAt() < Infinity && this.#pings.checkTimeout(now);
+    const hasTimedOut = this.pingAt() < Infinity && this.#pings.checkTimeout(now);
+    return hasTimedOut && this.#dialer.hasOtherEndpoint;
   }
 
   /** Returns when to fail over from a peer that answers only pings; Infinity without calls or other peers. */
   replyDeadline(): number {
     const { unanswered, quietSince } = this.#outgoing;
     const { phase, replyTimeoutMs, peerHasLocalSessions } = this.#dialer;
-    const isWaiting = phase === 'up' && this.#config.endpoints > 1 && unanswered > 0;
+    const mayLeave = this.#dialer.hasOtherEndpoint || this.#dialer.isAtLastResort;
+    const isWaiting = phase === 'up' && mayLeave && unanswered > 0;
     // This grace applies to each peer with local sessions, even if no write is in flight.
     const graceMs = peerHasLocalSessions ? BOUND_PEER_GRACE_MS : 0;
     return isWaiting ? quietSince + replyTimeoutMs + graceMs : Infinity;

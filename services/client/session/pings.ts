@@ -23,6 +23,7 @@ export class Pings {
   #idleSince = 0;
   /** The ping that awaits its answer, or null. */
   #pendingPing: { readonly stopwatch: Stopwatch; readonly timeoutMs: number } | null = null;
+  #isOverdue = false;
   /** The longest time from a ping to the next answer, and when it was measured. */
   #peakRttMs = 0;
   #peakRttAt = 0;
@@ -43,6 +44,7 @@ export class Pings {
   restart(now: number): void {
     this.#idleSince = now;
     this.#pendingPing = null;
+    this.#isOverdue = false;
   }
 
   /** Records that the peer has answered a ping or a call. */
@@ -60,8 +62,14 @@ export class Pings {
     return this.#pendingPing !== null;
   }
 
+  /** Whether the pending ping has timed out. Its answer may still come, if the session keeps the connection. */
+  get isOverdue(): boolean {
+    return this.#isOverdue;
+  }
+
   /** Returns when the next ping or `checkTimeout` is due. `hasCalls` is false if only watches are open. */
   dueAt(hasCalls: boolean): number {
+    if (this.#isOverdue) return Infinity;
     const idleMs = hasCalls ? IDLE_MS_WITH_CALLS : IDLE_MS_WITH_WATCHES;
     return this.#pendingPing?.stopwatch.nextStepAt ?? this.#idleSince + idleMs;
   }
@@ -80,6 +88,7 @@ export class Pings {
     stopwatch.step(now);
     if (!stopwatch.hasReached(timeoutMs)) return false;
     this.#backoffFactor = Math.min(2 * this.#backoffFactor, TIMEOUT_MS_MAX / TIMEOUT_MS_MIN);
+    this.#isOverdue = true;
     return true;
   }
 

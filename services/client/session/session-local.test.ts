@@ -21,18 +21,18 @@ const WELCOME = {
   hasLocalSessions: true,
 };
 const STEP_MS = 50;
-const FIRST_PROXY = 0;
-const SECOND_PROXY = 1;
+const FIRST_PROXY = 'first';
+const SECOND_PROXY = 'second';
 /** The values of `REDIALS_MAX` in dialer.ts and `BOUND_PEER_GRACE_MS` in failover.ts. */
 const REDIALS_MAX = 5;
 const GRACE_SECONDS = 5;
 
 function withCallInFlight(kind: RequestKind) {
-  const dialled: number[] = [];
+  const dialled: string[] = [];
   const sent: Request[] = [];
   const ignore = (): void => undefined;
   const session = new ClientSession(
-    { ...SESSION_DEFAULTS, endpoints: 2 },
+    { ...SESSION_DEFAULTS, endpoints: [FIRST_PROXY, SECOND_PROXY] },
     {
       dial: (endpoint) => void dialled.push(endpoint),
       send: (requests) => void sent.push(...requests),
@@ -69,7 +69,7 @@ test('with a write in flight, the client redials the same proxy five times, and 
     session.handle({ type: 'lost', reason: 'reset', rejected: false }, 0);
     session.handle({ type: 'connected', welcome: WELCOME }, 0);
   }
-  const redials = Array<number>(REDIALS_MAX).fill(FIRST_PROXY);
+  const redials = Array<string>(REDIALS_MAX).fill(FIRST_PROXY);
   expect(dialled).toEqual([FIRST_PROXY, ...redials, SECOND_PROXY]);
 });
 

@@ -12,9 +12,18 @@ import {
   type Welcome,
 } from '#core/envelope/frames.js';
 
+/** Tells a cluster from all others, also from one with the same id. */
+export interface ClusterMark {
+  readonly clusterId: string;
+  readonly origin: number;
+}
+
 export interface SessionConfig {
-  /** The number of endpoints. They are dialled by index, from 0 to `endpoints - 1`. */
-  readonly endpoints: number;
+  /** The addresses that the program has listed. There is at least one. */
+  readonly endpoints: readonly string[];
+  /** The last resort until a proxy has named its nodes. Without `nodesOf`, they are trusted like the endpoints. */
+  readonly nodes?: readonly string[] | undefined;
+  readonly nodesOf?: ClusterMark | undefined;
   /** The default timeout of a call. */
   readonly timeoutMs: number;
   /**
@@ -84,6 +93,16 @@ export interface NewCall extends EncodedRequest {
   readonly streams?: boolean;
 }
 
+export type LinkEvent =
+  | { readonly type: 'connected'; readonly welcome: Welcome }
+  /** The origin or the nodes have changed. */
+  | { readonly type: 'updated'; readonly welcome: Welcome }
+  /** The connection or the dial has ended. `rejected` means a permanent refusal (wrong cluster or protocol). */
+  | { readonly type: 'lost'; readonly reason: string; readonly rejected: boolean }
+  /** Part of the handshake or of a large message has arrived, which shows that the server is alive. */
+  | { readonly type: 'receiving' }
+  | { readonly type: 'replies'; readonly replies: readonly Reply[] };
+
 export type SessionEvent =
   /** A timer has fired. The driver must send this by `ClientSession.deadline()`. */
   | { readonly type: 'tick' }
@@ -99,12 +118,8 @@ export type SessionEvent =
   | { readonly type: 'ask-progress'; readonly callId: number }
   /** Fails the call now. As after a timeout, a write may still be applied. */
   | { readonly type: 'cancel'; readonly callId: number }
-  | { readonly type: 'connected'; readonly welcome: Welcome }
-  /** The connection or the dial has ended. `rejected` means a permanent refusal (wrong cluster or protocol). */
-  | { readonly type: 'lost'; readonly reason: string; readonly rejected: boolean }
-  /** Part of the handshake or of a large message has arrived, which shows that the server is alive. */
-  | { readonly type: 'receiving' }
-  | { readonly type: 'replies'; readonly replies: readonly Reply[] }
+  | LinkEvent
+  | { readonly type: 'spare'; readonly event: LinkEvent }
   /** Refuses new calls, waits for the pending ones, ends the session and the connection, and calls `closed()`. */
   | { readonly type: 'close' }
   /** Ends only the open watches, as `close` would. */
@@ -112,12 +127,22 @@ export type SessionEvent =
   /** Cancels all pending calls, and closes the connection. */
   | { readonly type: 'abort' };
 
+/** A second connection, which works like the first. Its events come as `spare`. */
+export interface SpareLink extends Pick<SessionPorts, 'dial' | 'send'> {
+  /** It is also called after `lost`. */
+  hangUp(): void;
+  /** Makes it the first connection, of which there is none at that moment. */
+  promote(): void;
+}
+
 export interface SessionPorts {
   /** Connects. The event `connected` or `lost` follows. Never called while there is a connection. */
-  dial(endpoint: number): void;
+  dial(address: string): void;
   /** Closes the connection, or ends the attempt. No event follows for that connection, not even `lost`. */
   hangUp(): void;
   send(requests: Request[]): void;
+  /** Without it, the client never turns to the nodes behind its proxies. */
+  readonly spare?: SpareLink | undefined;
   /**
    * A message of a long answer, but not the last one. Number 0 starts the answer, or starts it again: all earlier
    * messages must be discarded. The event `taken` must follow for each message. Without that event, flow control stops

@@ -5,7 +5,7 @@
  * At the first write it opens a session in the replicated state (Raft dissertation, section 6.3). It numbers the
  * writes, and after a failover it retries unanswered writes under the same number, by which the nodes deduplicate them.
  * So an acknowledged write happens exactly once, and any other write at most once. Long answers resume after their last
- * message. `failover.ts` decides when to leave a peer.
+ * message. `failover.ts` decides when to leave a peer, and `fallback.ts` when to go on without a proxy.
  *
  * A call is *settled* when it has its final result, and *in flight* while it has an `attemptId`. It has four states:
  *
@@ -30,8 +30,10 @@ import { IdMap } from '#core/collections/id-map.js';
 import { OutgoingCalls } from '#core/envelope/outgoing-calls.js';
 import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 import { byArrival, PendingCall } from './pending-call.js';
-import { Dialer } from './dialer.js';
+import { Addresses } from './addresses.js';
+import { Dialer, NO_ANSWER } from './dialer.js';
 import { Failover, PING_ID } from './failover.js';
+import { Fallback } from './fallback.js';
 import {
   backoffMs,
   describeGivingUp,
@@ -45,6 +47,7 @@ import {
 } from './retry-policy.js';
 import { SESSION_RULES, type SessionRules } from './session-rules.js';
 import {
+  type LinkEvent,
   type NewCall,
   type SessionConfig,
   type SessionEvent,
@@ -58,8 +61,9 @@ import { WriteSession } from './write-session.js';
 const EXPIRY_SCAN_MS_MIN = 5;
 /** How long the server may take to close the session when all calls are done. */
 const CLOSE_TIMEOUT_MS = 1_000;
+/** How long a change to the spare link waits for the answers to writes that can't be retried. */
+const CHANGE_DELAY_MS_MAX = 500;
 
-const NO_ANSWER = 'the server did not answer';
 const MESSAGE_MISSING = 'a part of the answer is missing; try again';
 
 export { SESSION_RULES, type SessionRules } from './session-rules.js';
@@ -77,8 +81,11 @@ export class ClientSession {
   readonly #config: SessionConfig;
   readonly #ports: SessionPorts;
   readonly #rules: SessionRules;
+  readonly #addresses: Addresses;
   readonly #dialer: Dialer;
   readonly #failover: Failover;
+  /** It is null if the client must stay with its endpoints. */
+  readonly #fallback: Fallback | null;
   /** The calls in flight. A settled call stays there until its answer arrives, because it still uses the limits. */
   readonly #outgoing = new OutgoingCalls<PendingCall>();
   readonly #writeSession: WriteSession;
@@ -96,8 +103,15 @@ export class ClientSession {
     this.#config = config;
     this.#ports = ports;
     this.#rules = rules;
-    this.#dialer = new Dialer(config, ports);
-    this.#failover = new Failover(config, this.#dialer, this.#outgoing, this.#calls);
+    const addresses = new Addresses(config, ports.spare !== undefined);
+    const dialer = new Dialer(config, ports, addresses);
+    const failover = new Failover(config, addresses, dialer, this.#outgoing, this.#calls);
+    this.#addresses = addresses;
+    this.#dialer = dialer;
+    this.#failover = failover;
+    this.#fallback = ports.spare
+      ? new Fallback(ports.spare, addresses, dialer, failover, config.seed)
+      : null;
     this.#writeSession = new WriteSession(config.windowMax, config.sessionTimeoutMs, rules);
     this.#queue = new SendQueue(config, this.#outgoing, this.#writeSession);
   }
@@ -141,11 +155,16 @@ export class ClientSession {
         this.#cancel(event.callId);
         break;
       case 'connected':
-        this.#onConnected(event.welcome, now);
+        this.#onGreeted(event.welcome, now);
+        break;
+      case 'updated':
+        this.#learn(event.welcome);
         break;
       case 'lost':
-        this.#onLost(event.reason, now, /* pauseMs */ 0, this.#failover.isBoundToPeer());
-        if (event.rejected && this.#config.endpoints === 1) this.#onRejected(event.reason);
+        this.#onLinkEnded(event.reason, event.rejected, now);
+        break;
+      case 'spare':
+        this.#onSpareEvent(event.event, now);
         break;
       case 'replies':
         this.#receiveReplies(event.replies, now);
@@ -172,12 +191,23 @@ export class ClientSession {
     return this.#dialer.status;
   }
 
+  /** The endpoints, the nodes that the client knows, and why they have failed. */
+  get addresses(): Pick<Addresses, 'endpoints' | 'nodes' | 'describeFailures'> {
+    return this.#addresses;
+  }
+
+  /** Whether the client is connected to a node instead of its endpoints. */
+  get isAtLastResort(): boolean {
+    return this.#dialer.isAtLastResort;
+  }
+
   /** Returns when the next `tick` is due at the latest, or Infinity if none is needed before the next event. */
   deadline(): number {
     if (this.#phase.kind === 'closed') return Infinity;
     return Math.min(
       this.#earliestDeadline,
       this.#connectionDueAt(),
+      this.#fallback?.dueAt ?? Infinity,
       this.#failover.pingAt(),
       this.#failover.replyDeadline(),
       this.#phase.kind === 'closing' ? this.#phase.deadline : Infinity,
@@ -234,6 +264,8 @@ export class ClientSession {
   /** Returns when to continue dialling, to fail over, or to send. */
   #connectionDueAt(): number {
     if (this.#dialer.phase !== 'up') return this.#dialer.dueAt;
+    const found = this.#fallback?.found;
+    if (found) return found.foundAt + CHANGE_DELAY_MS_MAX;
     if (this.#failover.pending !== null) return this.#failover.pending.dueAt;
     return this.#queue.nextSendAt(this.#lastEventAt, this.#phase.kind === 'open');
   }
@@ -292,7 +324,23 @@ export class ClientSession {
     if (credit > 0) this.#outgoing.grant(call.attemptId, credit);
   }
 
+  #learn(welcome: Welcome): void {
+    if (this.#dialer.isAtLastResort) this.#addresses.learnFromNode(welcome);
+    else this.#addresses.learn(this.#dialer.address, welcome);
+  }
+
+  #onGreeted(welcome: Welcome, now: number): void {
+    this.#learn(welcome);
+    const isEndpoint = this.#addresses.endpoints.includes(this.#dialer.address);
+    if (isEndpoint || this.#dialer.isAtLastResort) this.#onConnected(welcome, now);
+    else this.#disconnect('it is a node, and so only the last resort', now);
+  }
+
   #onConnected(welcome: Welcome, now: number): void {
+    if (!this.#dialer.isAtLastResort) {
+      this.#fallback?.onEndpointConnected();
+      this.#addresses.forgetFailures();
+    }
     this.#failover.onConnected(now);
     this.#dialer.onConnected(welcome);
     this.#outgoing.connected(welcome);
@@ -301,10 +349,44 @@ export class ClientSession {
     this.#queue.requeueDue(Infinity);
   }
 
-  #onLost(reason: string, now: number, pauseMs: number, prefersSamePeer: boolean): void {
-    this.#failover.onLost();
-    this.#dialer.onLost(reason, now, pauseMs, prefersSamePeer);
+  #onLinkEnded(reason: string, rejected: boolean, now: number): void {
+    const { endpoints } = this.#addresses;
+    const hasEndpointRejected = rejected && endpoints.includes(this.#dialer.address);
+    this.#onLost(reason, now, /* pauseMs */ 0, this.#failover.isBoundToPeer());
+    if (!hasEndpointRejected) return;
+    this.#addresses.onRejected();
+    if (endpoints.length === 1) this.#onRejected(reason);
+  }
 
+  #onSpareEvent(event: LinkEvent, now: number): void {
+    this.#fallback?.handle(event, now);
+    const objection = this.#fallback?.objection ?? null;
+    if (objection !== null) this.#disconnect(objection, now);
+  }
+
+  /** Changes to the peer that the search has found. Until then, the session sends no more calls. */
+  #advanceFallback(fallback: Fallback, needsConnection: boolean, now: number): void {
+    fallback.advance(needsConnection && this.#dialer.phase !== 'idle', now);
+    const { found } = fallback;
+    if (found === null) return;
+    const mayWait = now < found.foundAt + CHANGE_DELAY_MS_MAX;
+    if (mayWait && this.#outgoing.open.some((call) => call.isUnsafeToRetry)) return;
+
+    this.#dialer.disconnect();
+    this.#takeBackCalls(`the client has moved to ${found.address}`);
+    fallback.promote(found, now);
+    this.#dialer.adopt(found.address);
+    this.#onGreeted(found.welcome, now);
+  }
+
+  #onLost(reason: string, now: number, pauseMs: number, prefersSamePeer: boolean): void {
+    this.#dialer.onLost(reason, now, pauseMs, prefersSamePeer);
+    this.#takeBackCalls(reason);
+  }
+
+  /** Queues the calls in flight again, because their connection has ended. */
+  #takeBackCalls(reason: string): void {
+    this.#failover.onLost();
     const retries: PendingCall[] = [];
     for (const call of this.#outgoing.takeAll().sort(byArrival)) {
       call.endAttempt(Outcome.unknown);
@@ -338,6 +420,7 @@ export class ClientSession {
     let hasCallReply = false;
     let hasQuorum = false;
     for (const reply of replies) {
+      if (reply.outcome !== Outcome.ok) this.#failover.onFailure(reply);
       if (reply.id === PING_ID) {
         this.#failover.onPong(reply, now);
         continue;
@@ -522,6 +605,7 @@ export class ClientSession {
 
   /** Fails over if a dial or ping has timed out. It runs only at a tick, when the sockets have just been read. */
   #checkPeer(now: number): void {
+    this.#fallback?.tick(now);
     const hasTimedOut = this.#failover.checkTimeout(now);
     if (hasTimedOut)
       this.#disconnect(NO_ANSWER, now, /* pauseMs */ 0, this.#failover.isBoundToPeer());
@@ -581,8 +665,9 @@ export class ClientSession {
     const needsConnection = this.#phase.kind === 'open' || this.#calls.size > 0;
     if (dialer.phase === 'pausing' && needsConnection && now >= dialer.dueAt) dialer.dial(now);
     if (dialer.phase === 'idle' && this.#calls.size > 0) dialer.dial(now);
+    if (this.#fallback !== null) this.#advanceFallback(this.#fallback, needsConnection, now);
 
-    if (dialer.phase === 'up' && this.#failover.pending === null)
+    if (dialer.phase === 'up' && this.#failover.pending === null && !this.#fallback?.found)
       this.#queue.send(now, this.#phase.kind === 'open');
     this.#advanceClosing(now);
 
@@ -626,6 +711,7 @@ export class ClientSession {
     if (this.#phase.kind === 'closed') return;
     this.#phase = { kind: 'closed' };
     this.#dialer.close();
+    this.#fallback?.stop();
     this.#outgoing.takeAll();
     this.#deliverSettlements();
     this.#ports.closed();

@@ -17,6 +17,11 @@ import {
   type Settlement,
 } from '../session/session-types.js';
 
+type BenchConfig = Partial<Omit<SessionConfig, 'endpoints'> & { readonly endpoints: number }>;
+
+const listEndpoints = (count: number): string[] =>
+  Array.from({ length: count }, (_, at) => `endpoint-${at}`);
+
 export class Bench {
   readonly session: ClientSession;
   readonly config: SessionConfig;
@@ -29,15 +34,15 @@ export class Bench {
   /** Messages that were passed on: the id of the call, the number of the message, and its bytes. */
   readonly messages: [number, number, Uint8Array][] = [];
 
-  constructor(config: Partial<SessionConfig> = {}, rules?: SessionRules) {
-    this.config = { ...SESSION_DEFAULTS, endpoints: 1, ...config };
+  constructor({ endpoints = 1, ...config }: BenchConfig = {}, rules?: SessionRules) {
+    this.config = { ...SESSION_DEFAULTS, endpoints: listEndpoints(endpoints), ...config };
     this.session = new ClientSession(this.config, this.ports(), rules);
   }
 
   ports(): SessionPorts {
     return {
       dial: (endpoint) => {
-        this.dials.push(endpoint);
+        this.dials.push(this.config.endpoints.indexOf(endpoint));
       },
       hangUp: () => {
         this.hangUps += 1;

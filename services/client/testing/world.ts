@@ -107,7 +107,7 @@ class World {
   session: ClientSession;
   readonly config: SessionConfig = {
     ...SESSION_DEFAULTS,
-    endpoints: 2,
+    endpoints: ['one', 'other'],
     timeoutMs: 800,
     windowMax: 5,
   };

@@ -74,7 +74,7 @@ export abstract class ClientProcess extends Process {
     this.session = new ClientSession(
       {
         ...SESSION_DEFAULTS,
-        endpoints: this.endpoints.length,
+        endpoints: this.endpoints.map(({ name }) => name),
         timeoutMs: plan.callTimeoutMs,
         sessionTimeoutMs: plan.sessionTimeoutMs,
         seed: this.random.bits(),
@@ -195,10 +195,10 @@ export abstract class ClientProcess extends Process {
     }
   }
 
-  private dial(endpoint: number): void {
-    const target = this.endpoints[endpoint];
+  private dial(endpoint: string): void {
+    const target = this.endpoints.find(({ name }) => name === endpoint);
     if (target === undefined)
-      throw new Error(`${this.name} dials endpoint ${String(endpoint)}, which is not there`);
+      throw new Error(`${this.name} dials endpoint ${endpoint}, which is not there`);
     const { network, now } = this.world;
     const greeting: WireMessage = { type: 'greeting', from: 'client', name: this.name };
     this.stream = network.dial('envelope', this.number, target.number, greeting, now);

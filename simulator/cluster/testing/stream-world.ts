@@ -68,7 +68,7 @@ class World {
     this.#store = filled(messages);
     this.#router = this.#newProxy();
     this.#session = new ClientSession(
-      { ...SESSION_DEFAULTS, endpoints: 2, timeoutMs: TIMEOUT_MS },
+      { ...SESSION_DEFAULTS, endpoints: ['one', 'other'], timeoutMs: TIMEOUT_MS },
       {
         dial: () => {
           this.#later(() => {

@@ -133,6 +133,8 @@ export class PoliteUser {
       tls: { directory: this.#deployment.certificateDirectory('stranger') },
       user: { name: 'app', password: this.#password },
       timeoutMs: this.#patienceMs,
+      // A node must not hide that this port does not serve.
+      proxyOnly: true,
     };
     // The library retries all calls but a login by itself.
     const connect = () => Relevo.connect(`127.0.0.1:${port}`, options);

@@ -464,7 +464,7 @@ async function expectSurvival(
   if (proxy === undefined) throw new Error('there is no proxy');
   const { connect } = backendAt(proxy.address);
   const relay = await openRelay(proxy.address);
-  const [writer, reader] = [await connect(), await connect({}, relay.address)];
+  const [writer, reader] = [await connect(), await connect({ proxyOnly: true }, relay.address)];
   for (const key of ['changed', 'deleted', 'same']) await writer.put(`mirrored/${key}`, 1);
   const mirror = await reader.mirror('mirrored/');
 

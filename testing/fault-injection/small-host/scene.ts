@@ -153,6 +153,8 @@ export function connectAs(
     tls: { directory: tlsDirectoryOf(cluster, 'stranger') },
     user: { name, password: PASSWORD },
     timeoutMs: STEP_MS_MAX,
+    // A node must not hide that the proxy does not serve.
+    proxyOnly: true,
   });
 }
 

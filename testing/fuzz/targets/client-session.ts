@@ -65,7 +65,7 @@ class Caller {
 
   constructor(endpoints: number) {
     this.session = new ClientSession(
-      { ...CONFIG, endpoints },
+      { ...CONFIG, endpoints: ['one', 'other'].slice(0, endpoints) },
       {
         dial: () => {
           holds(this.#state === 'apart', () => 'it dials while it is connected');

@@ -1,0 +1,279 @@
+/** A client goes on at a node while no proxy serves, and returns. All times are simulated. */
+import { RequestKind } from '#core/envelope/frames.js';
+import { NODES, Servers, type Behaviour } from '../testing/servers.js';
+import { ONCE, type SessionConfig } from './session-types.js';
+
+const A_NODE = expect.stringMatching(/^(ada|bob|cy)$/) as string;
+
+/** The client has made one write through its first endpoint. */
+function connected(config: Partial<SessionConfig> = {}, proxyOnly = false): Servers {
+  const servers = new Servers(config, proxyOnly);
+  expect(servers.write().result).toBe(config.endpoints?.[0] ?? 'proxy');
+  return servers;
+}
+
+function atNode(proxy: Behaviour = 'dead'): { servers: Servers; node: string } {
+  const servers = connected().set(proxy, 'proxy');
+  const node = servers.write().result;
+  expect(node).toEqual(A_NODE);
+  return { servers, node };
+}
+
+describe.each([
+  ['dead', 50],
+  ['stopping', 100],
+  ['no-leader', 300],
+  ['silent', 1_200],
+] as const)('a proxy that is %s', (behaviour, pauseMsMax) => {
+  test(`delays a write by less than ${pauseMsMax} ms, which keeps its request id`, () => {
+    const servers = connected().set(behaviour, 'proxy');
+    const { result, tookMs } = servers.write();
+    expect(result).toEqual(A_NODE);
+    expect(tookMs).toBeLessThan(pauseMsMax);
+    expect(servers.received.at(-1)?.request).toMatchObject({ session: 9, sequence: 2 });
+  });
+
+  test('loses an open watch to a node', () => {
+    const servers = connected();
+    servers.start({ kind: RequestKind.watch, streams: true });
+    servers.pass(10);
+    servers.set(behaviour, 'proxy').pass(2_000);
+    expect(servers.usedNodes).toHaveLength(1);
+  });
+
+  test('gets no client back until it serves, and then within 5 s', () => {
+    const { servers, node } = atNode(behaviour);
+    for (let seconds = 0; seconds < 60; seconds++) {
+      servers.pass(1_000);
+      expect(servers.write().result).toBe(node);
+    }
+    servers.set('serves', 'proxy').pass(5_000);
+    expect([servers.own?.address, servers.spare]).toEqual(['proxy', null]);
+    expect(servers.session.isAtLastResort).toBe(false);
+  });
+
+  test.each([
+    ['dead', 300],
+    ['stopping', 100],
+    ['no-leader', 100],
+    ['silent', 1_100],
+  ] as const)('does not delay the change from a node that is %s', (fault, msMax) => {
+    const { servers, node } = atNode(behaviour);
+    servers.pass(20_000);
+    const { result, tookMs } = servers.set(fault, node).write();
+    expect(NODES.filter((each) => each !== node)).toContain(result);
+    expect(tookMs).toBeLessThan(msMax);
+  });
+
+  test('loses no client with the option proxyOnly', () => {
+    const servers = connected({}, /* proxyOnly */ true).set(behaviour, 'proxy');
+    expect(servers.write().result).toBe('timeout');
+    expect(new Set(servers.dials)).toEqual(new Set(['proxy']));
+  });
+
+  test('loses its clients to a second proxy, and not to a node', () => {
+    const servers = connected({ endpoints: ['proxy', 'proxy2'] }).set(behaviour, 'proxy');
+    expect([servers.write().result, servers.usedNodes]).toEqual(['proxy2', []]);
+    // A proxy that is stopping soon exits.
+    servers.set(behaviour === 'stopping' ? 'dead' : behaviour, 'proxy', 'proxy2');
+    expect(servers.write().result).toEqual(A_NODE);
+  });
+
+  test('costs the same time as without nodes, if a firewall hides them', () => {
+    const pauses = [false, true].map((proxyOnly) => {
+      const servers = connected({}, proxyOnly).set('silent', ...NODES);
+      servers.set(behaviour, 'proxy');
+      const callId = servers.start({ timeoutMs: 30_000 });
+      servers.pass(2_000);
+      servers.set('serves', 'proxy');
+      while (!servers.settled.has(callId) && servers.now < 4_000) servers.pass(1);
+      return servers.now;
+    });
+    expect(pauses[0]).toBeLessThanOrEqual(pauses[1] ?? 0);
+  });
+});
+
+describe('no request goes past a proxy', () => {
+  test('that serves, even if one connection to it is slow', () => {
+    const servers = connected();
+    Object.assign(servers.own ?? {}, { isStalled: true });
+    expect(servers.write().result).toBe('timeout');
+    expect(new Set(servers.dials)).toEqual(new Set(['proxy']));
+  });
+
+  test('that has no leader, while the nodes have none either', () => {
+    const servers = connected().set('no-leader', 'proxy', ...NODES);
+    expect([servers.write().result, servers.usedNodes]).toEqual(['timeout', []]);
+    // The search must not burden the nodes during their election.
+    const dials = servers.dials.length;
+    servers.pass(60_000);
+    expect(servers.dials.length - dials).toBeLessThan(2.5 * 60);
+
+    servers.set('serves', 'proxy').pass(5_000);
+    expect([servers.spare, servers.usedNodes]).toEqual([null, []]);
+  });
+
+  describe.each([
+    ['rejects', 'wrong-cluster'],
+    ['two-clusters', 'two-clusters'],
+  ] as const)('that answers with %s', (behaviour, code) => {
+    test('not even after its death', () => {
+      const servers = connected().set(behaviour, 'proxy');
+      expect(servers.write().result).toBe(code);
+      expect(servers.set('dead', 'proxy').write().result).toBe('timeout');
+      expect(servers.usedNodes).toEqual([]);
+    });
+
+    test('until it has served the client again', () => {
+      const servers = connected().set(behaviour, 'proxy');
+      servers.write();
+      expect(servers.set('serves', 'proxy').write().result).toBe('proxy');
+      expect(servers.set('dead', 'proxy').write().result).toEqual(A_NODE);
+    });
+
+    test('when it returns, so the client leaves its node', () => {
+      const { servers } = atNode();
+      servers.set(behaviour, 'proxy').pass(5_000);
+      expect(servers.write().result).toBe(code);
+    });
+
+    test('although nodes are listed after it', () => {
+      const servers = new Servers({ endpoints: ['proxy', 'ada', 'bob'] }).set(behaviour, 'proxy');
+      expect([servers.write().result, servers.usedNodes]).toEqual([code, []]);
+    });
+  });
+});
+
+describe('a learned address', () => {
+  test.each([
+    ['another origin', { origin: 78 }],
+    ['no origin yet', { origin: 0 }],
+    ['no origin', { origin: undefined }],
+    ['another id', { clusterId: 'relevo-2' }],
+    ['a proxy', { nodeId: 0 }],
+  ])('with %s gets nothing, not even a ping', (_, welcome) => {
+    const servers = connected().announce(welcome, ...NODES);
+    const { result, message } = servers.set('dead', 'proxy').write();
+    expect([result, message]).toEqual(['timeout', expect.stringContaining("proxy's cluster")]);
+    expect(servers.received.filter(({ address }) => address !== 'proxy')).toEqual([]);
+  });
+
+  test('is forgotten if the proxy gives no origin, as in front of etcd', () => {
+    const servers = connected().announce({ origin: undefined }, 'proxy');
+    expect(servers.set('dead', 'proxy').write().result).toBe('timeout');
+    expect(new Set(servers.dials)).toEqual(new Set(['proxy']));
+  });
+
+  test('is left if the proxy returns with another cluster, although it is cut off', () => {
+    const { servers } = atNode();
+    servers.announce({ origin: 78 }, 'proxy').set('no-leader', 'proxy').pass(5_000);
+    expect(servers.write().result).toBe('timeout');
+  });
+
+  test('stays in use until a new proxy has found its cluster', () => {
+    const { servers, node } = atNode();
+    servers.announce({ origin: 0 }, 'proxy').set('serves', 'proxy').pass(5_000);
+    expect(servers.write().result).toBe(node);
+    servers.announce({}, 'proxy').pass(5_000);
+    expect(servers.write().result).toBe('proxy');
+  });
+
+  test('follows the members, at the proxy and at a node', () => {
+    const servers = connected().announce({ nodes: 'dee' }, 'proxy', 'dee');
+    expect(servers.set('dead', 'proxy').write().result).toBe('dee');
+    servers.announce({ nodes: 'dee,eve' }, 'dee').set('dead', 'dee');
+    expect(servers.write().result).toBe('eve');
+  });
+
+  test('that rejects the client fails no call', () => {
+    const { servers, node } = atNode();
+    expect(servers.set('rejects', node).write().result).toEqual(A_NODE);
+  });
+
+  test('with a full disk is left after the first refusal', () => {
+    const { servers, node } = atNode();
+    servers.set('disk-full', node).write();
+    servers.pass(50);
+    expect(servers.write().result).toEqual(A_NODE);
+  });
+
+  test('is chosen at random, so that the clients spread', () => {
+    const seeds = Array.from({ length: 20 }, (_, at) => 2 ** 31 + 7_919 * at);
+    const used = seeds.map((seed) => connected({ seed }).set('dead', 'proxy').write().result);
+    expect(new Set(used)).toEqual(new Set(NODES));
+  });
+});
+
+describe('a client that starts during the outage', () => {
+  describe.each([
+    ['after the proxy in its endpoints', { endpoints: ['proxy', 'ada', 'bob'] }],
+    ['as a last resort', { nodes: ['ada', 'bob'] }],
+  ])('with nodes %s', (_, config) => {
+    test.each(['dead', 'silent'] as const)('uses one until a %s proxy serves', (behaviour) => {
+      const servers = new Servers(config).set(behaviour, 'proxy').set('dead', 'ada');
+      const { result, tookMs } = servers.write();
+      expect(result).toEqual(A_NODE);
+      expect(tookMs).toBeLessThan(2_000);
+      servers.set('serves', 'proxy').pass(5_000);
+      expect(servers.write().result).toBe('proxy');
+    });
+
+    test('dials none while the proxy serves', () => {
+      expect(connected(config).dials).toEqual(['proxy']);
+    });
+  });
+
+  test('checks its nodes if it knows their cluster', () => {
+    const nodesOf = { clusterId: 'relevo-1', origin: 78 };
+    const servers = new Servers({ nodes: NODES, nodesOf }).set('dead', 'proxy');
+    expect([servers.write().result, servers.received]).toEqual(['timeout', []]);
+  });
+});
+
+describe('a client that lists only nodes', () => {
+  test.each([
+    ['by their addresses', {}],
+    ['by other names', { nodes: 'x,y,z' }],
+    ['of an older release', { nodes: undefined, origin: undefined }],
+  ])('%s uses each that works', (_, welcome) => {
+    const servers = new Servers({ endpoints: NODES }).announce(welcome, ...NODES);
+    for (const node of ['cy', 'bob', 'ada', 'cy']) {
+      servers.set('dead', ...NODES, 'x', 'y', 'z').set('serves', node);
+      expect(servers.write().result).toBe(node);
+    }
+  });
+
+  test('stays with them', () => {
+    const servers = connected({ endpoints: ['ada'] }).set('dead', 'ada');
+    expect([servers.write().result, servers.usedNodes]).toEqual(['timeout', ['ada']]);
+  });
+});
+
+test('a write without a session gets its answer before the client returns', () => {
+  const { servers, node } = atNode();
+  servers.set('serves', 'proxy');
+  while (servers.received.at(-1)?.address === node && servers.spare?.unread[0] !== 'greeting')
+    servers.pass(1);
+  servers.set('silent', node);
+  const callId = servers.start({ requestId: ONCE });
+  servers.pass(100);
+  servers.set('serves', node).pass(5);
+  expect([servers.settled.get(callId)?.outcome, servers.own?.address]).toEqual(['ok', 'proxy']);
+});
+
+test('the error of a client that reaches nothing names the proxy, and then each node', () => {
+  const servers = connected().set('dead', 'proxy', 'ada', 'cy').set('silent', 'bob');
+  expect(servers.write().message).toContain(
+    'There is no connection: proxy: refused, and ada: refused, and bob: the server did not answer, and cy: refused.',
+  );
+});
+
+test('a client that closes during a search leaves no connection', () => {
+  const servers = connected()
+    .set('dead', 'proxy')
+    .set('silent', ...NODES);
+  servers.pass(100);
+  expect(servers.spare).not.toBeNull();
+  servers.handle({ type: 'abort' });
+  expect([servers.own, servers.spare]).toEqual([null, null]);
+});

@@ -48,7 +48,7 @@ export function deadlineOf(lease: Int64): number {
   return isDeadline(lease) ? Number(lease) - DEADLINE_BASE : Infinity;
 }
 
-/** Rounds up, and returns at least 1: a due key exists until its deletion is applied. */
+/** Rounds up, and returns at least 1, which is the shortest time of a lease. */
 export function secondsUntil(deadlineMs: number, nowMs: number): number {
   return Math.max(1, Math.ceil((deadlineMs - nowMs) / 1_000));
 }

@@ -134,6 +134,8 @@ export interface ReadEvidence {
   term: number;
   index: number;
   voters: number[];
+  timeMs?: number | undefined;
+  deadlineMs?: number | undefined;
 }
 
 // Creating requests and replies.

@@ -27,6 +27,7 @@ export { SnapshotMalformed, SnapshotRestorer } from './snapshot/snapshot-restore
 export { checkedText } from './commands/checked-command.js';
 export type * from './commands/command.js';
 export { isCommand } from './commands/command-names.js';
+export { listKeyRanges, setsDeadline } from './due-keys.js';
 export {
   CommandMalformed,
   decodeCommand,

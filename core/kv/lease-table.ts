@@ -11,6 +11,7 @@ import type { Items } from './data/item.js';
 import { KeyIndex } from './data/key-index.js';
 import { binarySearch } from '../collections/binary-search.js';
 import type { Handle } from './data/slabs.js';
+import type { StoredPair } from './data/stored-pair.js';
 import { NO_LEASE, type ByteString, type KeyRange, type LeaseId, type LeaseView } from './types.js';
 import { exclusiveEnd } from './data/key-range.js';
 import type { WorkCounter } from './work.js';
@@ -84,6 +85,20 @@ export class LeaseTable {
 
   hasKeysIn(range: KeyRange): boolean {
     return this.#attachedKeys.walk(range.key, exclusiveEnd(range)).id !== undefined;
+  }
+
+  /** Returns the number of keys in the range that have a lease or a deadline. */
+  countKeysIn(range: KeyRange): number {
+    return this.#attachedKeys.count(range.key, exclusiveEnd(range));
+  }
+
+  /** Yields the pairs in the range that have a lease or a deadline. The table must not change meanwhile. */
+  *pairsIn(range: KeyRange): Generator<StoredPair, void> {
+    const walk = this.#attachedKeys.walk(range.key, exclusiveEnd(range));
+    while (walk.id !== undefined) {
+      yield this.#items.get(walk.id).newest;
+      walk.advance();
+    }
   }
 
   /** Returns `wanted` if no lease has this id, and otherwise another free id. */

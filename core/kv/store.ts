@@ -11,6 +11,7 @@ import { SnapshotCursor } from './snapshot/snapshot-cursor.js';
 import type { SnapshotRestorer } from './snapshot/snapshot-restorer.js';
 import type { Applied, Command, ExpireKeys, Write } from './commands/command.js';
 import { CommandMalformed, decodeCommand } from './commands/command-text.js';
+import { earliestDeadlineIn, findDueKeys } from './due-keys.js';
 import { checkOperations } from './execution.js';
 import type { Epochs } from './epoch.js';
 import { DatabaseCursor } from './etcd-snapshot/export.js';
@@ -23,6 +24,7 @@ import { SessionTable } from './sessions/session-table.js';
 import { countFillingLeases, estimateMemory, type State, createEmptyContents } from './state.js';
 import type {
   ByteString,
+  KeyRange,
   LeaseId,
   LeaseView,
   Operation,
@@ -284,6 +286,7 @@ export class Store {
     steps: Steps<Applied>,
   ): Applied | null {
     this.#phase = { kind: 'applying', command, index, sliceUnits, steps };
+    this.#state.leases.deadlines.beginEntry();
     return this.continueApply();
   }
 
@@ -300,6 +303,7 @@ export class Store {
 
     this.#phase = READY;
     this.#appliedIndex = phase.index;
+    this.#state.leases.deadlines.endEntry();
     // A compaction only marks old versions. `freeCompacted` removes these versions later.
     if (step.value.kind === 'compact') this.history.recordCompaction();
     return step.value;
@@ -477,6 +481,21 @@ export class Store {
   /** Whether the key exists, and its time to live has ended at `timeMs`, in ms since 1970. */
   isKeyDue(key: ByteString, timeMs: number): boolean {
     return isKeyDue(this.#state, key, timeMs);
+  }
+
+  /** No key is due before this time, in ms since 1970. It is Infinity if no key has a time to live. */
+  get earliestDeadlineMs(): number {
+    return this.#state.leases.deadlines.earliestMs;
+  }
+
+  /** See `earliestDeadlineIn`. */
+  earliestDeadlineIn(range: KeyRange): number {
+    return earliestDeadlineIn(this.#state, range);
+  }
+
+  /** See `findDueKeys`. It searches the state that a read would see now. */
+  findDueKeys(ranges: readonly KeyRange[], timeMs: number): ByteString[] | null {
+    return findDueKeys(this.#state, ranges, timeMs, this.#readRevision);
   }
 
   /** See `countFillingLeases`. */

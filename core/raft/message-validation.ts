@@ -47,6 +47,7 @@ export function validateMessage(message: Message): string | null {
       return isUint(message.id) ? null : 'request id out of range';
     case 'read-index-reply':
       if (!isUint(message.id)) return 'request id out of range';
+      if (!isUint(message.timeMs ?? 0)) return 'timing out of range';
       return message.index === null || isUint(message.index) ? null : 'index out of range';
     case 'snapshot-chunk':
       return validateChunk(message);

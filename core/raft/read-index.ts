@@ -192,7 +192,7 @@ export function retryReadIndex(raft: RunningState): void {
 /** Completes the reads of this request and of all earlier ones. A null `index` means that the leader has changed. */
 export function onReadIndexReply(
   raft: RunningState,
-  { id, index }: MessageOf<'read-index-reply'>,
+  { id, index, timeMs = 0 }: MessageOf<'read-index-reply'>,
 ): void {
   const { readIndexRequests } = raft;
   // This process never sent that id, so the reply is for an earlier process of this node.
@@ -205,7 +205,7 @@ export function onReadIndexReply(
     for (const read of reads) {
       if (index === null)
         raft.effects.push({ type: 'read-failed', id: read, reason: 'leader-changed' });
-      else raft.effects.push({ type: 'read-ready', id: read, index });
+      else raft.effects.push({ type: 'read-ready', id: read, index, timeMs });
     }
   }
   if (readIndexRequests.open.length === 0 && readIndexRequests.waiting.length > 0)

@@ -212,13 +212,21 @@ export type Message =
        */
       readonly unready?: true;
     }
-  | { readonly type: 'read-index-request'; readonly term: Term; readonly id: number }
+  | {
+      readonly type: 'read-index-request';
+      readonly term: Term;
+      readonly id: number;
+      /** Keys whose deletion reads wait for. The driver sets this field, and Raft ignores it. */
+      readonly dueKeys?: readonly string[];
+    }
   | {
       readonly type: 'read-index-reply';
       readonly term: Term;
       readonly id: number;
       /** The read index. Null if the node that was asked is not the leader, or cannot confirm that it leads. */
       readonly index: LogIndex | null;
+      /** The leader's wall clock. The driver sets this field, and Raft only passes it on in `read-ready`. */
+      readonly timeMs?: number;
     }
   | {
       readonly type: 'snapshot-chunk';
@@ -312,7 +320,13 @@ export type Effect =
   /** Entries up to here may be applied. The index only increases. */
   | { readonly type: 'commit'; readonly index: LogIndex }
   /** Answer the read as soon as `index` is applied. */
-  | { readonly type: 'read-ready'; readonly id: number; readonly index: LogIndex }
+  | {
+      readonly type: 'read-ready';
+      readonly id: number;
+      readonly index: LogIndex;
+      /** The time in the leader's reply, or 0 if it has none. It is absent if this node is that leader. */
+      readonly timeMs?: number;
+    }
   | {
       readonly type: 'read-failed';
       readonly id: number;

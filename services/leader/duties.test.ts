@@ -37,6 +37,7 @@ function viewOf(appliedIndex: number, lastIndex: number, dueBatches = 0): Leader
       leases: () => [],
       appliedIndex,
       countDueBatches: () => dueBatches,
+      isKeyDue: () => false,
       leaseOf: () => undefined,
       sessions: (after) => (after < session.session ? [session] : []),
       sessionOf: () => session,

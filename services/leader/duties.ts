@@ -76,8 +76,8 @@ export class LeaderDuties {
   readonly sessions: Expiry<SessionTable, SessionView>;
   readonly leases: Expiry<LeaseTable, LeaseView>;
   readonly logins: Expiry<Logins, Login>;
+  readonly keys: KeyExpiry;
   #nextCheckAt: number;
-  readonly #keys = new KeyExpiry();
   readonly #snapshots: SnapshotSchedule;
   readonly #compactions: CompactionSchedule;
   /** Whether the last check returned expiries: commands that end a session, a lease or a login. */
@@ -86,7 +86,8 @@ export class LeaderDuties {
   #expiriesHeldUntilIndex = 0;
   #wasPostponed = false;
 
-  constructor(config: LeaderConfig, now: number) {
+  constructor(config: LeaderConfig, now: number, keys = new KeyExpiry()) {
+    this.keys = keys;
     this.#compactions = new CompactionSchedule(config.history);
     this.sessions = new Expiry(sessionExpiry(config.sessionTimeoutMs));
     this.leases = new Expiry(leaseExpiry);
@@ -141,7 +142,7 @@ export class LeaderDuties {
     this.#nextCheckAt = now + CHECK_EVERY_MS;
     const commands = [
       ...this.#collectExpiries(view, now),
-      ...this.#keys.poll(view.expiring, view.lastIndex, view.wallClockMs),
+      ...this.keys.poll(view.expiring, view.lastIndex, view.wallClockMs),
       ...this.#planCompaction(view, now),
     ];
     const revisions = view.history.revision - view.history.compactedRevision;

@@ -11,15 +11,17 @@ import {
   epochIdFrom,
   isCommand,
   ROOT,
+  setsDeadline,
   type Store,
 } from '#core/kv/index.js';
-import type { Raft, NodeId, EffectOf } from '#core/raft/index.js';
+import { logIndex, type Raft, type NodeId, type EffectOf } from '#core/raft/index.js';
 import type { Ports } from '#services/node/ports.js';
 import type { ReplicaConfig } from '#services/node/replica-config.js';
 import type { ReplicaCounters } from '#services/node/replica-counters.js';
 import { check, checkEqual } from '#core/invariants/checks.js';
 import type { CatchUp } from './catch-up.js';
 import { LeaderDuties, type LeaderView } from './duties.js';
+import { KeyExpiry } from './key-expiry.js';
 import type { MemberRecords } from './member-records.js';
 import type { LogGrowth } from './snapshot-schedule.js';
 import type { Writes } from './writes.js';
@@ -41,6 +43,8 @@ export interface LeadershipDependencies {
 
 /** A learner is promoted only if it has answered within this many heartbeat intervals. */
 const PROMOTION_HEARTBEATS = 2;
+/** A new leader looks for deadlines in this many unapplied entries. If it has more, it assumes that they set some. */
+const INHERITED_ENTRIES_MAX = 2_000;
 
 export class Leadership {
   readonly #dependencies: LeadershipDependencies;
@@ -70,7 +74,11 @@ export class Leadership {
   /** Call it when this node has won an election. */
   begin(now: number): void {
     const { config, raft, records, applier, ports } = this.#dependencies;
-    this.#duties = new LeaderDuties(config.leader, now);
+    this.#duties = new LeaderDuties(
+      config.leader,
+      now,
+      new KeyExpiry(this.#findInheritedDeadline()),
+    );
     // No keep-alive succeeds until the entries of earlier leaders are applied.
     this.#duties.holdExpiries(raft.lastIndex);
     records.proposeAgain();
@@ -78,6 +86,20 @@ export class Leadership {
     // restored or imported, in which case `source` is set.
     this.#needsEpoch = ports.secret !== undefined || applier.store.epochs.source !== undefined;
     this.proposeEpochFirst();
+  }
+
+  /** Returns the index of the last unapplied entry that may give a key a deadline, or 0. */
+  #findInheritedDeadline(): number {
+    const { raft, applier } = this.#dependencies;
+    const { appliedIndex } = applier.store;
+    const isShort =
+      appliedIndex >= Math.max(raft.firstIndex - 1, raft.lastIndex - INHERITED_ENTRIES_MAX);
+    if (!isShort) return raft.lastIndex;
+
+    const entries = raft.entriesBetween(logIndex(appliedIndex), raft.lastIndex);
+    return (
+      entries.findLast(({ body }) => body.kind === 'command' && setsDeadline(body))?.index ?? 0
+    );
   }
 
   /** Call it when this node has stepped down. */
@@ -121,6 +143,15 @@ export class Leadership {
       if (command.kind === 'expire-lease') counters.leasesExpired += 1;
     }
     if (marker) writes.proposals.addOwn({ kind: 'snapshot' });
+  }
+
+  /** Proposes the deletion of due keys before the next check, if a request waits. Call it while nothing is queued. */
+  expireWantedKeys(): void {
+    if (this.#duties?.keys.isUrgent !== true) return;
+    const { raft, applier, writes, ports } = this.#dependencies;
+    const timeMs = clampTime(ports.wallClockMs?.()) ?? 0;
+    for (const command of this.#duties.keys.poll(applier.store, raft.lastIndex, timeMs))
+      writes.proposals.addOwnCommand(command);
   }
 
   /**

@@ -7,6 +7,7 @@
  * proposal that fails was certainly not executed. A proposal in the log has an unknown outcome, because the next leader
  * may still commit it.
  */
+import { Heap, type HeapEntry } from '#core/collections/heap.js';
 import { IdMap } from '#core/collections/id-map.js';
 import { checkedText, type Command, type Refused } from '#core/kv/index.js';
 import type { EntryBody } from '#core/raft/index.js';
@@ -23,6 +24,8 @@ export interface Proposal extends WriteSource {
   readonly address: string | undefined;
   /** The size of the entry, with `PROPOSAL_OVERHEAD_BYTES`. */
   readonly bytes: number;
+  /** The deadline that the command may give a key, or null. */
+  readonly deadline: HeapEntry<null> | null;
 }
 
 /** The memory that a write takes besides its text. It limits the number of tiny writes. */
@@ -36,6 +39,7 @@ export class Proposals {
   /** Parallel to `#queuedEntries`: the client's proposal, or null for an entry of the leader itself. */
   #queuedProposals: (Proposal | null)[] = [];
   readonly #inLog = new IdMap<Proposal>();
+  readonly #deadlines = new Heap<null>();
   #openingSessionCount = 0;
   #hasMemberChange = false;
   #bytes = 0;
@@ -60,6 +64,11 @@ export class Proposals {
     return this.#bytes;
   }
 
+  /** The earliest deadline that an unapplied proposal may give a key, in ms since 1970, or Infinity. */
+  get earliestDeadlineMs(): number {
+    return this.#deadlines.first?.key ?? Infinity;
+  }
+
   /** The number of proposals that will open a session. They count towards the limit on sessions. */
   get openingSessions(): number {
     return this.#openingSessionCount;
@@ -81,7 +90,18 @@ export class Proposals {
     const { connection, id, session, sequence } = source;
     const bytes = body.text.length + PROPOSAL_OVERHEAD_BYTES;
     this.#bytes += bytes;
-    this.#queuedProposals.push({ connection, id, session, sequence, command, address, bytes });
+    const deadlineMs = deadlineSetBy(command);
+    const deadline = deadlineMs === null ? null : this.#deadlines.add(deadlineMs, null);
+    this.#queuedProposals.push({
+      connection,
+      id,
+      session,
+      sequence,
+      command,
+      address,
+      bytes,
+      deadline,
+    });
     this.#queuedEntries.push(body);
     if (command.kind === 'open-session') this.#openingSessionCount += 1;
     if (isMemberChange(command)) this.#hasMemberChange = true;
@@ -150,8 +170,9 @@ export class Proposals {
     }
   }
 
-  #subtractFromTotals({ command, bytes }: Proposal): void {
+  #subtractFromTotals({ command, bytes, deadline }: Proposal): void {
     this.#bytes -= bytes;
+    if (deadline !== null) this.#deadlines.remove(deadline);
     if (command.kind === 'open-session') this.#openingSessionCount -= 1;
     if (isMemberChange(command)) this.#hasMemberChange = false;
   }
@@ -191,6 +212,8 @@ export class Proposals {
     const openings = proposals.filter(({ command }) => command.kind === 'open-session');
     const changes = proposals.filter(({ command }) => isMemberChange(command));
     checkEqual('the proposed bytes are the sum of the proposals', this.#bytes, bytes);
+    const expiring = proposals.filter(({ deadline }) => deadline !== null);
+    checkEqual('the proposed deadlines are listed', this.#deadlines.size, expiring.length);
     checkEqual('the opening sessions are counted', this.#openingSessionCount, openings.length);
     checkEqual(
       'a proposed change of a member is noted',
@@ -198,6 +221,11 @@ export class Proposals {
       changes.length,
     );
   }
+}
+
+function deadlineSetBy(command: Command): number | null {
+  if (command.kind !== 'write' || command.operation.kind !== 'modify') return null;
+  return command.operation.ttlMs > 0 ? (command.timeMs ?? 0) + command.operation.ttlMs : null;
 }
 
 const isMemberChange = (command: Command): boolean =>

@@ -4,6 +4,8 @@
  *
  * Two things hold a write back. The *window* limits the bytes that are proposed and not applied yet. The *rate* limits
  * the bytes per second while a snapshot or a follower is behind. Writes leave first in, first out.
+ *
+ * A write whose range has due keys steps aside, so that it blocks no other write, and soon joins the queue again.
  */
 import type { Request } from '#core/envelope/frames.js';
 import type { WriteSource } from '#services/node/requests/replies.js';
@@ -21,6 +23,8 @@ export interface WaitingWrite {
    */
   readonly bytes: number;
   readonly expiresAt: number;
+  /** Only a write that waits for due keys has it. See `WriteTimes`. */
+  readonly arrivedMs?: number;
 }
 
 /**
@@ -32,6 +36,7 @@ const FREE_DEBT_FRACTION = 1 / 2;
 const RATE_FRACTION_MAX = 1 / 8;
 const RATE_FRACTION_MIN = 1 / 4_096;
 const TIMEOUT_CHECK_INTERVAL_MS = 100;
+const ASIDE_MS = 10;
 
 /**
  * Returns the bytes per second that clients may write, or Infinity. The rate falls with the square of the room that is
@@ -45,9 +50,12 @@ export function rateForDebt(bytes: number, bytesMax: number): number {
 
 export class WriteThrottle {
   readonly #rates: Record<Cause, number> = { snapshot: Infinity, follower: Infinity };
-  /** Both sets have their oldest request first. */
+  /** Each set has its oldest request first. */
   readonly #writes = new Set<WaitingWrite>();
   readonly #passing = new Set<WaitingWrite>();
+  readonly #aside = new Set<WaitingWrite>();
+  /** When the writes that have stepped aside join the queue again, or Infinity if there are none. */
+  #rejoinAt = Infinity;
   /** The bytes that the rate has allowed while writes waited, and that no write has used yet. */
   #earnedBytes = 0;
   #earnedAt = 0;
@@ -55,7 +63,7 @@ export class WriteThrottle {
 
   /** The number of waiting requests. */
   get size(): number {
-    return this.#writes.size + this.#passing.size;
+    return this.#writes.size + this.#passing.size + this.#aside.size;
   }
 
   /** The limit of each cause, in bytes per second. */
@@ -76,7 +84,7 @@ export class WriteThrottle {
   /** When `take` returns the next request, in ms, if the window is open and the rate does not change. */
   get nextTurnAt(): number {
     if (this.#passing.size > 0) return this.#earnedAt;
-    if (this.#writes.size === 0) return Infinity;
+    if (this.#writes.size === 0) return this.#rejoinAt;
     const missingBytes = Math.max(0, this.#nextBytes - this.#earnedBytes);
     return this.#earnedAt + Math.ceil(missingBytes / this.#bytesPerMs);
   }
@@ -97,8 +105,20 @@ export class WriteThrottle {
     (write.bytes === 0 ? this.#passing : this.#writes).add(write);
   }
 
+  /** Like `add`, but the write joins the queue only after a pause. */
+  setAside(write: WaitingWrite, now: number): void {
+    this.#timeoutCheckAt = Math.min(this.#timeoutCheckAt, write.expiresAt);
+    this.#rejoinAt = Math.min(this.#rejoinAt, now + ASIDE_MS);
+    this.#aside.add(write);
+  }
+
   /** Removes and returns the next request, or null if the rate or the window allows none yet. */
   take(now: number, isWindowFull: boolean): WaitingWrite | null {
+    if (now >= this.#rejoinAt) {
+      for (const write of this.#aside) this.add(write, now);
+      this.#aside.clear();
+      this.#rejoinAt = Infinity;
+    }
     if (isWindowFull) this.pause(now);
     else this.#earn(now);
     const mayWrite =
@@ -125,7 +145,7 @@ export class WriteThrottle {
 
   /** Removes and returns the chosen requests. This visits every waiting request. */
   takeIf(isChosen: (write: WaitingWrite) => boolean): WaitingWrite[] {
-    const chosen = [...this.#passing, ...this.#writes].filter(isChosen);
+    const chosen = this.#listAll().filter(isChosen);
     for (const write of chosen) this.#remove(write);
     return chosen;
   }
@@ -146,22 +166,28 @@ export class WriteThrottle {
   }
 
   #remove(write: WaitingWrite): void {
-    if (!this.#writes.delete(write)) this.#passing.delete(write);
+    if (!this.#writes.delete(write) && !this.#passing.delete(write)) this.#aside.delete(write);
+    if (this.#aside.size === 0) this.#rejoinAt = Infinity;
     if (this.size === 0) this.#timeoutCheckAt = Infinity;
   }
 
+  #listAll(): WaitingWrite[] {
+    return [...this.#passing, ...this.#writes, ...this.#aside];
+  }
+
   listRequests(): WriteSource[] {
-    return [...this.#passing, ...this.#writes].map(({ source }) => source);
+    return this.#listAll().map(({ source }) => source);
   }
 
   checkInvariants(now: number): void {
     check('the throttle lends no bytes', this.#earnedBytes >= 0);
+    checkEqual('writes that step aside come back', this.#rejoinAt < Infinity, this.#aside.size > 0);
     check('the throttle never stops all writes', this.#bytesPerMs > 0);
     if (this.size === 0)
       checkEqual('an empty throttle has no timer', this.#timeoutCheckAt, Infinity);
 
     if (this.#timeoutCheckAt <= now + TIMEOUT_CHECK_INTERVAL_MS) return;
-    for (const { expiresAt } of [...this.#passing, ...this.#writes])
+    for (const { expiresAt } of this.#listAll())
       check('the throttle notices each timeout soon', this.#timeoutCheckAt <= expiresAt);
   }
 

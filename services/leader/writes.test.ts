@@ -1,5 +1,5 @@
 /** The test plays Raft: it decides when the proposals are appended and applied. */
-import { decodeCommand, Store } from '#core/kv/index.js';
+import { Store } from '#core/kv/index.js';
 import { nodeId } from '#core/raft/index.js';
 import { emptyRequest, Outcome, RequestKind } from '#core/envelope/frames.js';
 import { encodeRequest } from '#services/client/session/encoded-request.js';
@@ -19,10 +19,10 @@ const CONFIG = {
 const PORTS = { report: () => undefined } as unknown as Ports;
 const PUT = '"put":{"key":"a","value":"b"}';
 
-function newLeader(ports = PORTS) {
+function newLeader() {
   const store = new Store();
   const replies = new Replies(1, PORTS);
-  const writes = new Writes(CONFIG, ports, new ReplicaCounters(), replies);
+  const writes = new Writes(CONFIG, PORTS, new ReplicaCounters(), replies);
   const context: RequestContext = {
     role: 'leader',
     leader: nodeId(1),
@@ -101,48 +101,4 @@ test('a write that waits for a new leader to catch up does not keep that leader 
   expect(writes.deadline).toBeGreaterThan(1_000);
   resume(true, 1_001);
   expect(resumed).toEqual([1]);
-});
-
-describe('before a `Modify`, the leader proposes the expiry of its key', () => {
-  const WRITTEN_MS = 1.8e12;
-  const WITH_TTL = `"modify":{"key":"a","value":"1","ttl-ms":100},"time":"${new Date(WRITTEN_MS).toISOString()}"`;
-
-  function proposalsFor(
-    request: ReturnType<typeof encodeRequest>,
-    afterMs: number,
-    hasAppliedOwnTerm = true,
-  ) {
-    const { writes, context } = newLeader({ ...PORTS, wallClockMs: () => WRITTEN_MS + afterMs });
-    context.store.apply(1, WITH_TTL);
-    const source = { connection: CLIENT, id: 1, session: 0, sequence: 0 };
-    writes.accept(
-      source,
-      { ...emptyRequest(1, 0), ...request },
-      { ...context, hasAppliedOwnTerm },
-      0,
-    );
-    return writes.proposals.queued.map(
-      (body) => body.kind === 'command' && decodeCommand(body.text),
-    );
-  }
-
-  const INCREMENT = encodeRequest('Modify', { key: 'a', add: 1 });
-  const expiryAndWrite = (afterMs: number) => [
-    { kind: 'expire-key', key: 'a', timeMs: WRITTEN_MS + afterMs },
-    { kind: 'write', timeMs: WRITTEN_MS + afterMs },
-  ];
-
-  test('if that key is due, and with the same time', () => {
-    expect(proposalsFor(INCREMENT, 99)).toMatchObject([{ kind: 'write' }]);
-    expect(proposalsFor(INCREMENT, 100)).toMatchObject(expiryAndWrite(100));
-  });
-
-  test('if it has not caught up, and so cannot know', () => {
-    expect(proposalsFor(INCREMENT, 0, false)).toMatchObject(expiryAndWrite(0));
-  });
-
-  test('but not before a put', () => {
-    const put = encodeRequest('Put', { key: 'a', value: '2' });
-    expect(proposalsFor(put, 100)).toMatchObject([{ kind: 'write' }]);
-  });
 });

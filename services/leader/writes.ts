@@ -3,7 +3,8 @@
  * client, a proxy or a follower.
  *
  * 1. `accept` validates the write, checks its user's permissions, and proposes it (`proposals.ts`). While background
- *    work is behind, the write first waits for its turn (`write-throttle.ts`).
+ *    work is behind, the write first waits for its turn (`write-throttle.ts`). It follows the deletion of each due key
+ *    that it would see (`key-expiry.ts`).
  * 2. Raft replicates the entry, and commits it when a majority has it on disk (`core/raft/`).
  * 3. The node applies the entry, and only then `onApplied` answers the client (Raft paper, section 5.3).
  *
@@ -85,8 +86,8 @@ export class Writes {
   readonly #counters: ReplicaCounters;
   readonly #replies: Replies;
   readonly #windowBytes: number;
-  /** The request that has just left the throttle, and must not enter it again. See `#giveTurn`. */
-  #requestInTurn: Request | null = null;
+  /** The write that has just left the throttle, and must not enter it again. See `#giveTurn`. */
+  #writeInTurn: WaitingWrite | null = null;
   /** Whether the waiting requests need progress of the log, and not only time. */
   #waitsForLog = false;
 
@@ -155,22 +156,31 @@ export class Writes {
       return;
     }
 
-    this.#expireKeyFirst(write, context);
-    this.proposals.add(write, source, request.caller?.address);
+    if (this.#expireKeysFirst(source, request, write, context, now))
+      this.proposals.add(write, source, request.caller?.address);
   }
 
-  /**
-   * A `Modify` treats a due key as missing. So that key is deleted first, or watchers would miss its expiry, and its
-   * version would count on. A leader that has not caught up does not know which keys are due.
-   */
-  #expireKeyFirst(
+  /** Proposes the deletion of the write's due keys. Returns false if the write now waits for such deletions. */
+  #expireKeysFirst(
+    source: WriteSource,
+    request: Request,
     { operation, timeMs }: Write,
-    { store, hasAppliedOwnTerm }: RequestContext,
-  ): void {
-    if (operation.kind !== 'modify' || timeMs === undefined) return;
-    const { key } = operation;
-    if (!hasAppliedOwnTerm || store.isKeyDue(key, timeMs))
-      this.proposals.addOwnCommand({ kind: 'expire-key', key, timeMs });
+    { store, duties }: RequestContext,
+    now: number,
+  ): boolean {
+    if (timeMs === undefined || duties === null) return true;
+    const turn = this.#writeInTurn;
+    const arrivedMs = Math.min(timeMs, turn?.arrivedMs ?? Infinity);
+    const times = { timeMs, arrivedMs, proposedDeadlineMs: this.proposals.earliestDeadlineMs };
+    const expiries = duties.keys.prepareWrite(operation, store, times);
+
+    if (expiries === null)
+      this.throttle.setAside(
+        { ...(turn ?? this.#toWaiting(source, request, now)), arrivedMs },
+        now,
+      );
+    else for (const expiry of expiries) this.proposals.addOwnCommand(expiry);
+    return expiries !== null;
   }
 
   /**
@@ -257,8 +267,9 @@ export class Writes {
     }
 
     this.#waitsForLog = false;
-    let unitsLeft = clientUnitsPerEvent(this.#config);
-    while (unitsLeft > 0) {
+    const { store } = context;
+    let workLimit = store.workDone + clientUnitsPerEvent(this.#config);
+    while (store.workDone < workLimit) {
       const isWindowFull = this.#isWindowFull(context);
       const write = this.throttle.take(now, isWindowFull);
       if (write === null) {
@@ -267,7 +278,7 @@ export class Writes {
       }
 
       const { connection, id } = write.source;
-      unitsLeft -= UNITS_PER_RESUMED_REQUEST + this.#replies.open.unitsOf(connection, id);
+      workLimit -= UNITS_PER_RESUMED_REQUEST + this.#replies.open.unitsOf(connection, id);
       this.#giveTurn(write, handle);
     }
   }
@@ -282,12 +293,12 @@ export class Writes {
   /**
    * `handle` routes the request like a new one, because the node's health or the user's permissions may have changed
    * during the wait. So the request reaches `#mustWait` again, while the throttle may still be active. Without
-   * `#requestInTurn`, it would go back to the end of the queue.
+   * `#writeInTurn`, it would go back to the end of the queue.
    */
   #giveTurn(write: WaitingWrite, handle: (write: WaitingWrite) => void): void {
-    this.#requestInTurn = write.request;
+    this.#writeInTurn = write;
     handle(write);
-    this.#requestInTurn = null;
+    this.#writeInTurn = null;
   }
 
   #acceptLoginOrSession(
@@ -453,7 +464,7 @@ export class Writes {
   }
 
   #mustWait(request: Request, context: RequestContext): boolean {
-    if (request === this.#requestInTurn) return false;
+    if (request === this.#writeInTurn?.request) return false;
     return this.throttle.isActive || this.#isWindowFull(context);
   }
 
@@ -469,12 +480,16 @@ export class Writes {
   }
 
   #postpone(source: WriteSource, request: Request, now: number): void {
+    this.throttle.add(this.#toWaiting(source, request, now), now);
+  }
+
+  #toWaiting(source: WriteSource, request: Request, now: number): WaitingWrite {
     const { kind, payload } = request;
     // The end of a session must not overtake its writes.
     const keepsOrder = kind === RequestKind.write || kind === RequestKind.closeSession;
     const bytes = keepsOrder ? payload.length + PROPOSAL_OVERHEAD_BYTES : 0;
     const expiresAt = now + effectiveTimeoutMs(request, this.#config.readTimeoutMs);
-    this.throttle.add({ source, request: detachRequest(request), bytes, expiresAt }, now);
+    return { source, request: detachRequest(request), bytes, expiresAt };
   }
 
   #takeUnproposed(): WriteSource[] {
@@ -498,7 +513,7 @@ export class Writes {
     this.proposals.checkInvariants(store.appliedIndex);
     this.passwords.checkInvariants(now);
     this.throttle.checkInvariants(now);
-    check('a write passes the throttle only in its turn', this.#requestInTurn === null);
+    check('a write passes the throttle only in its turn', this.#writeInTurn === null);
     check('a node wakes for the timeouts of writes', this.deadline <= this.throttle.timeoutCheckAt);
 
     if (duties !== null) return;

@@ -4,6 +4,8 @@
  * the read handler. This class is also the place where a node changes its role (`#changeRole`). `Replica` steps Raft
  * only through this class.
  */
+import type { ReadEvidence } from '#core/envelope/frames.js';
+import { clampTime } from '#core/kv/index.js';
 import type { Effect, EffectOf, Message, Raft, RaftEvent } from '#core/raft/index.js';
 import type { Storage } from '#core/storage/index.js';
 import { PROBE_ID } from '#services/follower/leader-contact.js';
@@ -22,7 +24,7 @@ import { phrase } from '#core/events/phrase.js';
 import { check, checkEqual } from '#core/invariants/checks.js';
 
 export interface DriverDependencies {
-  readonly ports: Pick<Ports, 'network' | 'report'>;
+  readonly ports: Pick<Ports, 'network' | 'report' | 'wallClockMs'>;
   readonly counters: ReplicaCounters;
   readonly work: EventWork;
   readonly raft: Raft;
@@ -63,6 +65,16 @@ export class RaftDriver {
     const firstAppended = effects.find((effect) => effect.type === 'append-log')?.entries[0];
     if (firstAppended !== undefined) leadership.onProposalsAccepted(firstAppended.index, now);
     this.#executeAll(effects, now);
+  }
+
+  /** See `RequestContext.giveLeaderEvidence`. */
+  giveLeaderEvidence(node: number, now: number): ReadEvidence | undefined {
+    const { raft, applier } = this.#dependencies;
+    const { readIndex: index, term, membership } = raft;
+    if (index === null) return undefined;
+    this.step({ type: 'parallel-read' }, now);
+    const { origin } = applier.store.epochs;
+    return { node, origin, term, index, voters: [...membership.voters], timeMs: this.#readClock() };
   }
 
   /** Sends a chunk of a snapshot that the storage has read for a follower. */
@@ -137,7 +149,8 @@ export class RaftDriver {
       case 'read-ready':
         // A probe is a ReadIndex request with which a follower tests its contact with the leader.
         if (effect.id === PROBE_ID) health.contact.onProbeReply(effect.index);
-        else requests.reads.confirmBatch(effect.id, effect.index);
+        else
+          requests.reads.confirmBatch(effect.id, effect.index, effect.timeMs ?? this.#readClock());
         return;
       case 'read-failed':
         if (effect.id === PROBE_ID) health.contact.onProbeFailed(now);
@@ -175,10 +188,20 @@ export class RaftDriver {
     }
   }
 
-  /** Adds to a follower's reply what the leader must know, and Raft does not. */
+  #readClock(): number {
+    return clampTime(this.#dependencies.ports.wallClockMs?.()) ?? 0;
+  }
+
+  /** Adds to a message what its receiver must know, and Raft does not. */
   #withFlags(message: Message): Message {
     const { health, requests } = this.#dependencies;
     if (message.type === 'heartbeat-reply' && !health.isReady) return { ...message, unready: true };
+    if (message.type === 'read-index-reply') {
+      const { type, term, id, index } = message;
+      return { type, term, id, index, timeMs: this.#readClock() };
+    }
+    if (message.type === 'read-index-request' && requests.reads.dueKeys.size > 0)
+      return { ...message, dueKeys: requests.reads.dueKeys.take() };
 
     // A follower with watches asks the leader to send each new commit index at once, to keep watch latency low.
     const hasWatches = requests.reads.watches.size > 0;

@@ -479,13 +479,8 @@ export class Replica {
     return hasEntriesOutsideWindow && this.storage.cachedLogBytes > memoryOf(this.#config).log / 2;
   }
 
-  readonly #giveLeaderEvidence = (): ReadEvidence | undefined => {
-    const { readIndex: index, term, membership } = this.raft;
-    if (index === null) return undefined;
-    this.#step({ type: 'parallel-read' });
-    const { origin } = this.store.epochs;
-    return { node: this.#config.nodeId, origin, term, index, voters: [...membership.voters] };
-  };
+  readonly #giveLeaderEvidence = (): ReadEvidence | undefined =>
+    this.#driver.giveLeaderEvidence(this.#config.nodeId, this.#now);
 
   #statusView(): StatusView {
     return {
@@ -537,6 +532,8 @@ export class Replica {
     if (isChunk && !this.#snapshotInstall.admitChunk(message.snapshot, this.#now)) return;
     if (this.#health.contact.onMessage(from, this.#now)) this.#health.checkSoon(this.#now);
     this.#catchUpEvents.beforeMessage(from, message);
+    if (message.type === 'read-index-request' && message.dueKeys !== undefined)
+      this.#leadership.duties?.keys.want(message.dueKeys);
     this.#step({ type: 'message', from, message });
   }
 
@@ -660,6 +657,7 @@ export class Replica {
     const isReading = reads.isActive && this.#answerReads();
 
     if (now >= this.#snapshots.deadline) this.#writeSnapshotSlice();
+    if (writes.proposals.queued.length === 0) this.#leadership.expireWantedKeys();
 
     // This comes last, because the steps after `#propose` can queue proposals too.
     const isApplying =

@@ -140,6 +140,7 @@ function drawWith(seed: number, overrides: PlanOverrides): Plan {
       asksToLead: random.chance(0.5),
       inquiresInWrites: random.chance(0.5),
     }),
+    tokenClients: overrides.kinds === undefined ? ownRandom(seed, 'tokens').pick([0, 2]) : 0,
     replaySliceMs: overrides.kinds === undefined ? ownRandom(seed, 'replay').pick([1, 5, 20]) : 0,
     ...fixed,
   };

@@ -79,6 +79,8 @@ export interface Plan {
   readonly leaseHolders: number;
   /** Clients with a counter that may expire. The default is half of `leaseHolders`. */
   readonly counterClients?: number;
+  /** Clients that look at keys which expire. They exist only beside counter clients. Absent: none. */
+  readonly tokenClients?: number;
   /** Clients that watch keys. */
   readonly watchers: number;
   /** Clients that speak etcd's API to the proxies: how many of each kind. Absent: none. */

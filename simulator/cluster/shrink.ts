@@ -35,6 +35,7 @@ const SIMPLER: readonly Partial<Plan>[] = [
   { strayChance: 0 },
   { clockSkewMax: 0 },
   { wallClockErrorMsMax: 0 },
+  { tokenClients: 0 },
   { chunkMs: 0 },
   { proxies: 1 },
   { clients: 1 },

@@ -17,6 +17,7 @@ import { KeyDeadlines } from './invariants/key-deadlines.js';
 import { LeaseTerms } from './invariants/lease-terms.js';
 import { ProcessChecks } from './invariants/process-checks.js';
 import { CounterClient } from './clients/counter-client.js';
+import { TokenClient } from './clients/token-client.js';
 import { LeaseHolder } from './clients/lease-holder.js';
 import { Losses, type Memberships } from './faults/losses.js';
 import { boundsOf, namedNode } from './node/config.js';
@@ -57,7 +58,7 @@ export class World extends Simulation<WorldEvent> {
     this.count(what);
   });
   readonly flooder: Flooder | null;
-  readonly leaseHolders: readonly (LeaseHolder | CounterClient)[];
+  readonly leaseHolders: readonly (LeaseHolder | CounterClient | TokenClient)[];
   readonly watchers: readonly Watcher[];
   readonly etcdClients: readonly ApiClient[];
   /** Those of `etcdClients` that watch. */
@@ -317,18 +318,22 @@ export class World extends Simulation<WorldEvent> {
     return flooder;
   }
 
-  private makeLeaseHolders(): (LeaseHolder | CounterClient)[] {
-    const { allNodes, proxies, clients, leaseTerms } = this;
+  private makeLeaseHolders(): (LeaseHolder | CounterClient | TokenClient)[] {
+    const { allNodes, proxies, clients, leaseTerms, keyDeadlines } = this;
     const first = allNodes.length + proxies.length + clients.length + 1;
-    const { leaseHolders } = this.plan;
-    return Array.from({ length: leaseHolders + counterClientsOf(this.plan) }, (_, at) => {
+    const { leaseHolders, tokenClients = 0 } = this.plan;
+    const firstToken = leaseHolders + counterClientsOf(this.plan);
+    const length = firstToken + (keyDeadlines === null ? 0 : tokenClients);
+    return Array.from({ length }, (_, at) => {
       // Some connect directly to the nodes.
       const endpoints = at % 2 === 0 ? proxies : this.random.shuffle([...allNodes]);
       const name = `holder${String(at + 1)}`;
-      const holder =
-        at < leaseHolders
-          ? new LeaseHolder(this, first + at, name, endpoints, leaseTerms)
-          : new CounterClient(this, first + at, name, 1, endpoints);
+      let holder: LeaseHolder | CounterClient | TokenClient;
+      if (at < leaseHolders)
+        holder = new LeaseHolder(this, first + at, name, endpoints, leaseTerms);
+      else if (at < firstToken || keyDeadlines === null)
+        holder = new CounterClient(this, first + at, name, 1, endpoints);
+      else holder = new TokenClient(this, first + at, name, endpoints, keyDeadlines);
       this.put(holder);
       return holder;
     });

@@ -3,6 +3,7 @@ import { STORAGE_EDITS } from './edits/storage.js';
 import { NODE_EDITS } from './edits/node.js';
 import { PROXY_EDITS } from './edits/proxy.js';
 import { PROMISE_EDITS } from './edits/promises.js';
+import { DUE_KEY_EDITS } from './edits/due-keys.js';
 import { DECISION_EDITS } from './edits/decisions.js';
 import { RARE_PATH_EDITS } from './edits/rare-paths.js';
 import { REST_EDITS } from './edits/rest.js';
@@ -20,6 +21,7 @@ const EDITS = [
   PROXY_EDITS,
   REST_EDITS,
   PROMISE_EDITS,
+  DUE_KEY_EDITS,
   DECISION_EDITS,
   RARE_PATH_EDITS,
   LIBRARY_EDITS,

@@ -40,7 +40,7 @@ export type Command =
       readonly keysMax: number;
       readonly bytesMax: number;
     }
-  /** Deletes this key if its deadline is not after `timeMs`. It precedes a `Modify` of the key (`expire-keys.ts`). */
+  /** Deletes this key if its deadline is not after `timeMs`. A request needs that before the next batch does it. */
   | { readonly kind: 'expire-key'; readonly key: ByteString; readonly timeMs: number }
   | LogIn
   /** Ends the login that began with the entry whose index is `login`. */

@@ -303,7 +303,7 @@ describe('a deadline', () => {
     ]).toMatchObject(Array(4).fill({ code: 'invalid' }));
   });
 
-  test('has at least one second left while its key exists', () => {
+  test('has at least one second left until it is due, and then none', () => {
     const ask = (at: number) => {
       const context = {
         user: undefined,
@@ -317,14 +317,11 @@ describe('a deadline', () => {
       );
       return decode(METHODS.LeaseTimeToLive.response, response as Uint8Array);
     };
-    expect([0, 2_499, 9_000].map(ask)).toMatchObject([
+    expect([0, 2_499, 2_500].map(ask)).toMatchObject([
       { TTL: 3, keys: [] },
       { TTL: 1 },
-      { TTL: 1 },
+      { TTL: -1 },
     ]);
-    modify('b', { value: '', ttlMs: 2_501 });
-    driver.apply(expiry(2_500));
-    expect(ask(9_000).TTL).toBe(-1);
   });
 
   test('is a date in the files', () => {

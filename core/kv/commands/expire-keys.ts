@@ -2,8 +2,8 @@
  * The commands that delete the keys whose time to live has ended. They have the leader's time, because the state reads
  * no clock. Each node decides what is due when it applies the command, so a key that was renewed meanwhile stays.
  *
- * `expire-keys` deletes a batch of the oldest due keys. `expire-key` deletes one named key, which a `Modify` is about
- * to write. That deletion needs an entry of its own, because a revision changes a key only once.
+ * `expire-keys` deletes a batch of the oldest due keys. `expire-key` deletes one named key, which a request needs.
+ * Before a write, that deletion needs an entry of its own, because a revision changes a key only once.
  */
 import { deadlineOf } from '../../api/reserved.js';
 import { bytesOfPair, type StoredPair } from '../data/stored-pair.js';

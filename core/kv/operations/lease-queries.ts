@@ -105,15 +105,9 @@ export const timeToLive: QueryDefinition<
 };
 
 /** The answer lists no keys, because they may belong to different users. The original time to live is not stored. */
-function describeDeadline(
-  ID: LeaseId,
-  { header, state, isApplying, wallClockMs = 0 }: QueryContext,
-) {
+function describeDeadline(ID: LeaseId, { header, wallClockMs = 0 }: QueryContext) {
   const deadlineMs = deadlineOf(ID);
-  if (deadlineMs <= wallClockMs && !state.leases.deadlines.has(deadlineMs)) {
-    // Reads still see the keys that an entry in progress has deleted.
-    return isApplying ? null : { header, ID, TTL: MISSING_LEASE_TTL };
-  }
+  if (deadlineMs <= wallClockMs) return { header, ID, TTL: MISSING_LEASE_TTL };
   const TTL = secondsUntil(deadlineMs, wallClockMs);
   return { header, ID, TTL, grantedTTL: TTL };
 }

@@ -4,9 +4,8 @@
  * `definition.ts` explains the parts of an operation.
  *
  * The key's deadline is the time of the entry plus the time to live. See docs/decisions.md#counters-and-times-to-live.
- * A due key may wait for its deletion, above all after a stop of the cluster. This write must not revive it,
- * so its own key counts as missing if it is due at the time of the entry. The leader usually deletes such a key in the
- * entry before (`expire-key`). It cannot if the key's put was not applied yet when the leader proposed this write.
+ * Its own key counts as missing if it is due at the time of the entry. The leader deletes such a key in the entry
+ * before (`expire-key`), but stored logs may lack that entry, and must keep their meaning.
  */
 import type { ModifyRequest } from '#proto/generated/messages.js';
 import { deadlineOf, encodeDeadline } from '../../api/reserved.js';
@@ -101,7 +100,6 @@ export const modify: WriteDefinition<Modify, ModifyResult, 'Modify'> = {
           : yield* evaluateCompare(compare, keyspace, NEWEST);
       if (holds) continue;
 
-      // Reads still see a due key. Without this deletion, `update` would read it again, and fail at each attempt.
       if (isDue) {
         const execution = new Execution(state);
         yield* execution.deleteKeys([key]);

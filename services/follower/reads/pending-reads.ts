@@ -25,6 +25,11 @@ export interface WaitingRead {
   readonly dueAt: number;
   /** The number of messages that may be sent before the client allows more. 0 turns this flow control off. */
   readonly credit: number;
+  /**
+   * The read must see no key that is due at this time, in ms since 1970. It is the earliest time that a leader has
+   * given since the read arrived. The newest one could starve the read, and so could the first if a clock steps back.
+   */
+  leaderTimeMs?: number | undefined;
 }
 
 /**
@@ -96,11 +101,13 @@ export class PendingReads {
     return id;
   }
 
-  /** Records the index that the leader returned for the batch. `next` returns its reads when that index is applied. */
-  confirmBatch(batchId: number, index: number): void {
+  /** Records the leader's index and time for the batch. `next` returns its reads when that index is applied. */
+  confirmBatch(batchId: number, index: number, leaderTimeMs = 0): void {
     const batch = this.#unconfirmed.get(batchId);
     if (batch === undefined) return;
     this.#unconfirmed.delete(batchId);
+    for (const read of batch.reads)
+      read.leaderTimeMs = Math.min(read.leaderTimeMs ?? Infinity, leaderTimeMs);
     this.#confirmed.push({ index, takenCount: 0, reads: batch.reads, dueAt: batch.dueAt });
   }
 

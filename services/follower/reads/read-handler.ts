@@ -6,6 +6,9 @@
  * reads, `LongRanges` sends large answers in parts, and `Watches` sends changes. Each read gets exactly one final
  * answer, unless its connection is closed.
  *
+ * The leader's answer also has its time. A linearizable read that would see a key which is due at that time names the
+ * key to the leader, and asks again until the deletion is applied (core/kv/due-keys.ts).
+ *
  * A proxy may ask the leader itself (services/proxy/requests/parallel-reads.ts). A small read then does not wait.
  *
  * Permissions are checked after the short wait for the leader, when this node knows all earlier logins and grants.
@@ -14,6 +17,7 @@
 import { CLUSTER_REPLACED } from '#core/api/errors.js';
 import {
   isQuery,
+  listKeyRanges,
   needsLeader,
   startOf,
   unitsOf,
@@ -38,6 +42,7 @@ import type { ReplicaCounters } from '#services/node/replica-counters.js';
 import { validateRequest, wrongKindRefusal } from '#services/node/requests/validation.js';
 import { SMALL_BYTES_MAX, type Replies } from '#services/node/requests/replies.js';
 import type { RequestContext } from '#services/node/requests/request-context.js';
+import { WantedKeys } from '#services/node/requests/wanted-keys.js';
 import { type NodeRules, NODE_RULES } from '#services/node/rules.js';
 import { check } from '#core/invariants/checks.js';
 import type { WatchMessage, WatchRead } from '../watches/watch-feed.js';
@@ -63,9 +68,11 @@ export class ReadHandler {
   readonly #pending: PendingReads;
   readonly #longRanges: LongRanges;
   readonly watches: Watches;
+  /** The due keys that the next ReadIndex request names. */
+  readonly dueKeys = new WantedKeys();
   /**
-   * Reads that need a new ReadIndex request at `#retryAt`: their last ReadIndex request failed, or the leader could not
-   * answer yet.
+   * Reads that need a new ReadIndex request at `#retryAt`: their last ReadIndex request failed, the leader could not
+   * answer yet, or they would see a due key.
    */
   #postponed: WaitingRead[] = [];
   #retryAt = Infinity;
@@ -188,6 +195,7 @@ export class ReadHandler {
     const result = store.read(read.operation);
     if (result.kind !== 'range' || bytesOfPairs(result) > SMALL_BYTES_MAX) return false;
 
+    const deadlineMs = store.earliestDeadlineIn(read.operation);
     this.#countServed(read);
     this.#replies.events.onParallelRead(read.operation, result, store);
     this.#replies.unconfirmedRead(read, read.operation, result, {
@@ -196,6 +204,7 @@ export class ReadHandler {
       term,
       index: readableIndex(store),
       voters: [],
+      deadlineMs: deadlineMs === Infinity ? undefined : deadlineMs,
     });
     return true;
   }
@@ -283,7 +292,17 @@ export class ReadHandler {
   ): WaitingRead {
     const { id, credit, caller = ANONYMOUS } = request;
     const dueAt = now + effectiveTimeoutMs(request, this.#config.readTimeoutMs);
-    return { connection, id, operation, caller, linearizable, minRevision, dueAt, credit };
+    return {
+      connection,
+      id,
+      operation,
+      caller,
+      linearizable,
+      minRevision,
+      dueAt,
+      credit,
+      leaderTimeMs: undefined,
+    };
   }
 
   /** The client chooses how long this wait is, so the permissions must have been checked. */
@@ -318,8 +337,8 @@ export class ReadHandler {
     return this.#pending.closeBatch();
   }
 
-  confirmBatch(batchId: number, index: number): void {
-    this.#pending.confirmBatch(batchId, index);
+  confirmBatch(batchId: number, index: number, leaderTimeMs?: number): void {
+    this.#pending.confirmBatch(batchId, index, leaderTimeMs);
   }
 
   /** Repeats the ReadIndex request later if there is a new leader; otherwise rejects the reads. */
@@ -339,7 +358,7 @@ export class ReadHandler {
   answer(context: AnswerContext, now: number): boolean {
     const { store } = context;
     const hasMore = this.#answerReadyReads(context, now);
-    this.#sendDueParts(store, now);
+    this.#sendDueParts(context, now);
     this.#sendDueWatchMessages(store, now);
     this.#scheduleRetry(now);
     return hasMore;
@@ -543,6 +562,10 @@ export class ReadHandler {
       return;
     }
 
+    // A range that another node began keeps its revision, which that node has checked.
+    const isResumed = operation.kind === 'range' && operation.progress !== undefined;
+    if (!isResumed && this.#waitForDueKeys(read, context, now)) return;
+
     if (isRange(read)) this.#answerRange(read, store);
     else if (operation.kind === 'save-snapshot') this.#beginSnapshot({ ...read, operation }, store);
     else if (isWatch(read)) this.#beginWatch(read, store, now);
@@ -551,6 +574,27 @@ export class ReadHandler {
       if (store.isLong(operation)) this.#queueLongRead({ ...read, operation }, store);
       else this.#reply(read, operation, store.read(operation), store);
     }
+  }
+
+  /** Returns true if the read would see a due key. It then waits for another attempt, or has ended. */
+  #waitForDueKeys(read: WaitingRead, { store, duties }: AnswerContext, now: number): boolean {
+    const { operation, linearizable, leaderTimeMs = 0 } = read;
+    if (leaderTimeMs < store.earliestDeadlineMs || !linearizable) return false;
+    if (operation.kind !== 'range' && operation.kind !== 'txn') return false;
+    const keys = store.findDueKeys(listKeyRanges(operation), leaderTimeMs);
+    if (keys === null) return false;
+
+    if (duties === null) this.dueKeys.add(keys);
+    else duties.keys.want(keys);
+
+    if (this.#replies.open.isCancelled(read)) this.#replies.cancelled(read);
+    else if (now < read.dueAt) this.#postponed.push(read);
+    else {
+      const message =
+        'the read needs keys whose time to live has ended, and their deletion is not finished; ask again.';
+      this.#replies.notDone(read, 'timeout', message);
+    }
+    return true;
   }
 
   #beginSnapshot(read: LongRead, store: Store): void {
@@ -611,7 +655,8 @@ export class ReadHandler {
     else this.#counters.staleReadsServed++;
   }
 
-  #sendDueParts(store: Store, now: number): void {
+  #sendDueParts(context: AnswerContext, now: number): void {
+    const { store } = context;
     for (const { read, result, ...part } of this.#longRanges.next(store, now)) {
       try {
         // Permissions may change between parts. A snapshot is checked only once, because it may outlast a login. A
@@ -625,7 +670,10 @@ export class ReadHandler {
           continue;
         }
 
-        if (result.kind === 'refused') this.#replies.refused(read, result);
+        // The read may have waited for its turn, while a slow write brought a key that is due already.
+        if (part.number === 0 && this.#waitForDueKeys(read, context, now))
+          this.#longRanges.cancel(read.connection, read.id);
+        else if (result.kind === 'refused') this.#replies.refused(read, result);
         else if (result.kind === 'crash') this.#replies.crashed(read, result.error);
         else if (result.kind === 'database-part') this.#replies.databasePart(read, result, part);
         else if (result.kind === 'txn-part')

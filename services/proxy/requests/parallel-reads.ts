@@ -12,6 +12,9 @@
  * value and checked the caller's rights. This is the argument of `isConfirmed` in core/raft/read-index.ts. It uses no
  * clock, and nothing that the proxy remembers about the nodes.
  *
+ * The follower lacks the leader's time, so it gives the earliest deadline of the keys that it has read. If that is due
+ * by the leader's clock, the answer is dropped too.
+ *
  * In any doubt, the read uses ReadIndex: the follower chooses that itself, or the proxy drops the value and asks again.
  * Times are milliseconds on the router's clock, and affect only the speed.
  */
@@ -148,7 +151,8 @@ export class ParallelReads {
 
   isConfirmed({ pending: { ping }, reply: { evidence } }: HeldReply): boolean {
     if (evidence === undefined || typeof ping?.answer !== 'object') return false;
-    return this.#rules.provesCurrent(evidence, ping.answer);
+    const hasDueKey = (evidence.deadlineMs ?? Infinity) <= (ping.answer.timeMs ?? 0);
+    return !hasDueKey && this.#rules.provesCurrent(evidence, ping.answer);
   }
 
   get heldRequests(): PendingRequest[] {

@@ -1,12 +1,19 @@
 /**
  * A key's deadline is the wall clock of the leader that wrote it, plus its time to live. The key does not end before
- * that time by the clock of the leader that ends it, and it ends soon after. No `Modify` builds on a due key, or
- * hides its expiry from watchers.
+ * that time by the clock of the leader that ends it, and it ends soon after. No write builds on a due key, or hides
+ * its expiry from watchers. No call sees a key that was due on the leader's clock for as long as the call took.
  * The check reads the clocks of the hosts, and does not trust the times in the entries.
  */
 import { deadlineOf, isDeadline } from '#core/api/reserved.js';
-import { decodeCommand, NO_LEASE, startOf, type HistoryChange } from '#core/kv/index.js';
-import type { Entry, LogPosition } from '#core/raft/index.js';
+import {
+  decodeCommand,
+  inRange,
+  NO_LEASE,
+  startOf,
+  type HistoryChange,
+  type KeyRange,
+} from '#core/kv/index.js';
+import type { Entry } from '#core/raft/index.js';
 import type { ReferenceStore } from '../oracle/index.js';
 import type { Replica } from '../state-machines.js';
 import { PropertyBroken } from './broken.js';
@@ -18,6 +25,14 @@ import { PropertyBroken } from './broken.js';
 const ROUND_MS = 100;
 const ROUNDS_MAX = 8;
 
+/** The keys of `TokenClient`. */
+export const TOKENS = { key: 'leased-token/', end: 'leased-token0' };
+
+export interface ClockWatch {
+  /** Returns the earliest time that the clock of any leader has shown since the watch began. */
+  end(): number;
+}
+
 interface Leader {
   lastIndex: number;
   /** The wall clock at this leader's last event. */
@@ -27,10 +42,6 @@ interface Leader {
    * throttle gets its time in one event, and is appended in the next one.
    */
   readonly madeAt: Map<number, readonly number[]>;
-  /** The applied index after the last two events, the older first. */
-  lastApplied: readonly [number, number];
-  /** For each entry that is not committed yet, the index that this leader had certainly applied when it made it. */
-  readonly appliedAt: Map<number, number>;
   round: { readonly endsAt: number; readonly index: number; earliestClockMs: number };
   /** For each due key, the number of whole rounds in which it was due. */
   roundsDue: ReadonlyMap<string, number>;
@@ -39,8 +50,11 @@ interface Leader {
 export class KeyDeadlines {
   readonly #leadersByTerm = new Map<number, Leader>();
   readonly #deadlines = new Map<string, number>();
-  /** The entry that last wrote each key with a deadline. */
-  readonly #writtenBy = new Map<string, LogPosition>();
+  /** The deadline of each token from each of its changes on, oldest first. */
+  readonly #tokens = new Map<string, { revision: number; deadlineMs: number }[]>();
+  readonly #clockWatches = new Set<{ earliestMs: number }>();
+  /** The nodes that led after their last event. */
+  readonly #leading = new WeakSet<object>();
   #revision = 1;
 
   constructor(private readonly reference: ReferenceStore) {}
@@ -50,9 +64,35 @@ export class KeyDeadlines {
     return [...this.#deadlines.values()].some((deadlineMs) => deadlineMs <= wallClockMs);
   }
 
+  watchClocks(): ClockWatch {
+    const watch = { earliestMs: Infinity };
+    this.#clockWatches.add(watch);
+    return {
+      end: () => {
+        this.#clockWatches.delete(watch);
+        return watch.earliestMs;
+      },
+    };
+  }
+
+  /** A call has seen these tokens as they were at `revision`. `clockMs` is the result of its `ClockWatch`. */
+  checkSeen(call: string, range: KeyRange, revision: number, clockMs: number): void {
+    for (const [key, changes] of this.#tokens) {
+      const seen = changes.findLast((change) => change.revision <= revision);
+      const lateMs = clockMs - (seen?.deadlineMs ?? Infinity);
+      if (lateMs >= 0 && inRange(key, range))
+        broken(`${call} has seen ${key}, and began ${lateMs} ms after its deadline`);
+    }
+  }
+
   /** Call it after each event of a node, and before `committed`. */
   stepped({ raft, store, failure }: Replica, clockMs: number, now: number): void {
+    const hasLed = this.#leading.delete(raft);
+    if (hasLed || raft.role === 'leader')
+      for (const watch of this.#clockWatches)
+        watch.earliestMs = Math.min(watch.earliestMs, clockMs);
     if (raft.role !== 'leader') return;
+    this.#leading.add(raft);
     const { term, lastIndex } = raft;
     const round = { endsAt: now + ROUND_MS, index: lastIndex, earliestClockMs: clockMs };
     let leader = this.#leadersByTerm.get(term);
@@ -61,18 +101,13 @@ export class KeyDeadlines {
         lastIndex,
         lastClockMs: clockMs,
         madeAt: new Map(),
-        lastApplied: [0, 0],
-        appliedAt: new Map(),
         round,
         roundsDue: new Map(),
       };
       this.#leadersByTerm.set(term, leader);
     }
-    while (leader.lastIndex < lastIndex) {
+    while (leader.lastIndex < lastIndex)
       leader.madeAt.set(++leader.lastIndex, [clockMs, leader.lastClockMs]);
-      leader.appliedAt.set(leader.lastIndex, leader.lastApplied[0]);
-    }
-    leader.lastApplied = [leader.lastApplied[1], store.appliedIndex];
     leader.lastClockMs = clockMs;
     const mayPropose = failure === null && raft.transferTarget === null;
     leader.round.earliestClockMs = mayPropose ? Math.min(leader.round.earliestClockMs, clockMs) : 0;
@@ -99,9 +134,7 @@ export class KeyDeadlines {
   committed({ term, index, body }: Entry): void {
     const leader = this.#leadersByTerm.get(term);
     const clocksMs = leader?.madeAt.get(index);
-    const appliedIndex = leader?.appliedAt.get(index) ?? 0;
     leader?.madeAt.delete(index);
-    leader?.appliedAt.delete(index);
     const { revision } = this.reference;
     if (revision === this.#revision || body.kind !== 'command') return;
     this.#revision = revision;
@@ -111,28 +144,25 @@ export class KeyDeadlines {
         const [problem, ...others] = clocksMs.map((ms) => findProblem(change, body.text, ms));
         if (problem && !others.includes(null)) broken(problem);
       }
-      // The one exception: this leader had not yet applied its own entry that wrote the key.
-      const written = this.#writtenBy.get(key);
-      const couldKnow = written && (written.term < term || written.index <= appliedIndex);
-      if (couldKnow === true && hidesExpiry(change, body.text))
-        broken(`${key} has expired without a deletion`);
+      if (hidesExpiry(change, body.text)) broken(`${key} has expired without a deletion`);
 
-      if (isDeadline(lease)) {
-        this.#deadlines.set(key, deadlineOf(lease));
-        this.#writtenBy.set(key, { index, term });
-      } else {
-        this.#deadlines.delete(key);
-        this.#writtenBy.delete(key);
-      }
+      const deadlineMs = deadlineOf(lease);
+      if (isDeadline(lease)) this.#deadlines.set(key, deadlineMs);
+      else this.#deadlines.delete(key);
+
+      if (!inRange(key, TOKENS)) continue;
+      if (!this.#tokens.has(key)) this.#tokens.set(key, []);
+      this.#tokens.get(key)?.push({ revision, deadlineMs });
     }
   }
 }
 
-/** Whether a `Modify` has overwritten a key that was due at the time of its entry. */
+/** Whether a write has overwritten a key that was due at the time of its entry. */
 function hidesExpiry({ pair, previous }: HistoryChange, text: string): boolean {
+  const deadlineMs = deadlineOf(previous?.lease ?? NO_LEASE);
+  if (pair.version === 0 || deadlineMs === Infinity) return false;
   const command = decodeCommand(text);
-  if (command.kind !== 'write' || command.operation.kind !== 'modify') return false;
-  return pair.version > 0 && deadlineOf(previous?.lease ?? NO_LEASE) <= (command.timeMs ?? 0);
+  return command.kind === 'write' && deadlineMs <= (command.timeMs ?? 0);
 }
 
 function findProblem(

@@ -37,6 +37,8 @@ interface Message {
 export class ScriptedCluster {
   /** Selects the messages that stay in flight for now. */
   isDelayed: (message: Message) => boolean = () => false;
+  /** The wall clock of each node, in ms since 1970. */
+  wallClockOf: (node: number) => number = () => 0;
   readonly reports: Report[] = [];
   readonly #replicas = new Map<number, Replica>();
   readonly #routers = new Map<number, Router>();
@@ -184,6 +186,7 @@ export class ScriptedCluster {
         publish: () => undefined,
       },
       digest: (token) => token,
+      wallClockMs: () => this.wallClockOf(id),
       report: (report) => {
         if (report.type === 'request-error') throw report.error;
         this.reports.push(report);

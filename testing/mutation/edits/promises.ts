@@ -130,9 +130,9 @@ export const PROMISE_EDITS: readonly Edit[] = [
   },
   {
     name: 'a write overwrites a due key that was not deleted',
-    file: 'services/leader/writes.ts',
-    right: '!hasAppliedOwnTerm || store.isKeyDue(key, timeMs)',
-    wrong: '!hasAppliedOwnTerm',
+    file: 'services/leader/key-expiry.ts',
+    right: 'timeMs >= unknownFromMs || store.isKeyDue(key, timeMs)',
+    wrong: 'timeMs >= unknownFromMs',
     symptom: 'has expired without a deletion',
     course: COUNTERS,
   },
@@ -147,8 +147,8 @@ export const PROMISE_EDITS: readonly Edit[] = [
   {
     name: 'the leader deletes due keys too late',
     file: 'services/leader/key-expiry.ts',
-    right: 'timeMs: wallClockMs,',
-    wrong: 'timeMs: wallClockMs - 2_000,',
+    right: "kind: 'expire-keys', timeMs,",
+    wrong: "kind: 'expire-keys', timeMs: timeMs - 2_000,",
     symptom: 'after its deadline',
     course: COUNTERS,
   },

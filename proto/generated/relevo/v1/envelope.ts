@@ -293,6 +293,10 @@ export interface ReadEvidence {
   index: number;
   /** Only from a leader: the voters of the newest membership in its log, committed or not. */
   voters: number[];
+  /** Only from a leader: its wall clock, in ms since 1970. */
+  timeMs?: number | undefined;
+  /** Only from a follower: no key of the answer is due before this time. It is absent if none has a time to live. */
+  deadlineMs?: number | undefined;
 }
 
 /** The state of a node, as it reports it. */
@@ -1299,7 +1303,15 @@ export const Reply: MessageFns<Reply> = {
 };
 
 function createBaseReadEvidence(): ReadEvidence {
-  return { node: 0, origin: 0, term: 0, index: 0, voters: [] };
+  return {
+    node: 0,
+    origin: 0,
+    term: 0,
+    index: 0,
+    voters: [],
+    timeMs: undefined,
+    deadlineMs: undefined,
+  };
 }
 
 export const ReadEvidence: MessageFns<ReadEvidence> = {
@@ -1322,6 +1334,12 @@ export const ReadEvidence: MessageFns<ReadEvidence> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    if (message.timeMs !== undefined) {
+      writer.uint32(48).uint64(message.timeMs);
+    }
+    if (message.deadlineMs !== undefined) {
+      writer.uint32(56).uint64(message.deadlineMs);
     }
     return writer;
   },
@@ -1388,6 +1406,22 @@ export const ReadEvidence: MessageFns<ReadEvidence> = {
             }
 
             break;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.timeMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.deadlineMs = longToNumber(reader.uint64());
+            continue;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {

@@ -192,6 +192,8 @@ export interface HeartbeatReply {
 export interface ReadIndexRequest {
   /** The number that the sender gave to this batch of reads. */
   id: number;
+  /** Keys whose time to live has ended, and whose deletion reads wait for. The leader deletes them before others. */
+  dueKeys: Uint8Array[];
 }
 
 export interface ReadIndexReply {
@@ -201,6 +203,8 @@ export interface ReadIndexReply {
    * that it is the leader.
    */
   index?: number | undefined;
+  /** The leader's wall clock, in ms since 1970. The reads must see no key that is due at this time. */
+  timeMs: number;
 }
 
 /** InstallSnapshot of the Raft paper. */
@@ -1548,13 +1552,16 @@ export const HeartbeatReply: MessageFns<HeartbeatReply> = {
 };
 
 function createBaseReadIndexRequest(): ReadIndexRequest {
-  return { id: 0 };
+  return { id: 0, dueKeys: [] };
 }
 
 export const ReadIndexRequest: MessageFns<ReadIndexRequest> = {
   encode(message: ReadIndexRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.id !== 0) {
       writer.uint32(8).uint64(message.id);
+    }
+    for (const v of message.dueKeys) {
+      writer.uint32(18).bytes(v!);
     }
     return writer;
   },
@@ -1580,6 +1587,14 @@ export const ReadIndexRequest: MessageFns<ReadIndexRequest> = {
             message.id = longToNumber(reader.uint64());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.dueKeys.push(reader.bytes());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1594,7 +1609,7 @@ export const ReadIndexRequest: MessageFns<ReadIndexRequest> = {
 };
 
 function createBaseReadIndexReply(): ReadIndexReply {
-  return { id: 0, index: undefined };
+  return { id: 0, index: undefined, timeMs: 0 };
 }
 
 export const ReadIndexReply: MessageFns<ReadIndexReply> = {
@@ -1604,6 +1619,9 @@ export const ReadIndexReply: MessageFns<ReadIndexReply> = {
     }
     if (message.index !== undefined) {
       writer.uint32(16).uint64(message.index);
+    }
+    if (message.timeMs !== 0) {
+      writer.uint32(24).uint64(message.timeMs);
     }
     return writer;
   },
@@ -1635,6 +1653,14 @@ export const ReadIndexReply: MessageFns<ReadIndexReply> = {
             }
 
             message.index = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.timeMs = longToNumber(reader.uint64());
             continue;
           }
         }

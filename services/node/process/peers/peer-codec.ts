@@ -2,6 +2,7 @@
  * Maps the messages of a replica to the types that ts-proto generates from peer.proto, and back. Most fields have the
  * same names on both sides. Log entries travel as the lines of the log file, with their checksums.
  */
+import { fromBytes, toBytes } from '#core/kv/index.js';
 import { MalformedMessage } from '#core/protobuf/index.js';
 import {
   logIndex,
@@ -49,7 +50,10 @@ function toBody(value: Message | Exclude<PeerMessage, { type: 'raft' }>, log: Li
     case 'heartbeat-reply':
       return { $case: 'heartbeatReply', value };
     case 'read-index-request':
-      return { $case: 'readIndexRequest', value };
+      return {
+        $case: 'readIndexRequest',
+        value: { id: value.id, dueKeys: (value.dueKeys ?? []).map((key) => toBytes(key)) },
+      };
     case 'snapshot-reply':
       return { $case: 'snapshotReply', value };
     case 'timeout-now':
@@ -73,8 +77,10 @@ function toBody(value: Message | Exclude<PeerMessage, { type: 'raft' }>, log: Li
     }
     case 'append-reply':
       return value.success ? { $case: 'appendSuccess', value } : { $case: 'appendRefusal', value };
-    case 'read-index-reply':
-      return { $case: 'readIndexReply', value: { id: value.id, index: value.index ?? undefined } };
+    case 'read-index-reply': {
+      const { id, index, timeMs = 0 } = value;
+      return { $case: 'readIndexReply', value: { id, index: index ?? undefined, timeMs } };
+    }
     case 'snapshot-chunk': {
       // On the wire, `last` has only the index and the term of the snapshot's last entry.
       const { snapshot: last, offset, data } = value;
@@ -157,11 +163,19 @@ function toRaftMessage(term: Term, { $case, value }: RaftBody): Message {
         ...(value.sentAtUs ? { sentAtUs: value.sentAtUs } : {}),
         ...(value.unready && { unready: true }),
       };
-    case 'readIndexRequest':
-      return { type: 'read-index-request', term, id: value.id };
+    case 'readIndexRequest': {
+      const dueKeys = value.dueKeys.map((key) => fromBytes(key));
+      return {
+        type: 'read-index-request',
+        term,
+        id: value.id,
+        ...(dueKeys.length > 0 && { dueKeys }),
+      };
+    }
     case 'readIndexReply': {
       const index = value.index === undefined ? null : logIndex(value.index);
-      return { type: 'read-index-reply', term, id: value.id, index };
+      const { id, timeMs } = value;
+      return { type: 'read-index-reply', term, id, index, ...(timeMs > 0 && { timeMs }) };
     }
     case 'snapshotChunk': {
       const membership = { voters: value.voters.map(nodeId), learners: value.learners.map(nodeId) };

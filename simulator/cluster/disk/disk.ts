@@ -1,6 +1,7 @@
 /**
  * A simulated disk in memory. It has latency and errors, and loses data that was not synced. Programs see the effect of
  * a request when they submit it. A crash keeps the durable data and a random part of the requests that had begun.
+ * A sync that fails leaves its bytes only in the cache, as on Linux.
  */
 import type {
   Disk,
@@ -47,7 +48,7 @@ interface Failing {
 interface DiskFaults {
   /** The next matching operation fails. */
   failing: Failing | null;
-  /** Every operation that would extend a file fails. */
+  /** Every write fails, also one in place, as on a copy-on-write file system. */
   isFull: boolean;
   /** Every operation that changes something fails. */
   isBroken: boolean;
@@ -175,7 +176,7 @@ export class SimulatedDisk implements Disk {
     this.#faults.isBroken = true;
   }
 
-  /** Every operation that would extend a file fails until `heal`. */
+  /** Every write fails until `heal`. */
   fill(): void {
     this.#faults.isFull = true;
   }
@@ -245,17 +246,26 @@ export class SimulatedDisk implements Disk {
   }
 
   #attempt(operation: DiskOperation, startAt: number, doneAt: number): DiskResult {
+    this.#volume.mayEvict(this.#random);
+    const code = this.#takeFault(operation);
+    if (code === null) return this.#volume.perform(operation, startAt, doneAt);
+
+    // Either the write is refused, or it reaches the cache and its sync fails.
+    const isCached = operation.op === 'append-sync' && this.#random.next() < 0.5;
+    if (isCached) this.#volume.perform({ ...operation, op: 'append' }, startAt, doneAt);
+    if (isCached || operation.op === 'sync') this.#volume.failSync(operation.path, doneAt);
+    return failed(code, operation);
+  }
+
+  #takeFault(operation: DiskOperation): DiskErrorCode | null {
     const { failing, isFull, isBroken } = this.#faults;
-    if (isBroken && changes(operation)) return failed('failed', operation);
+    if (isBroken && changes(operation)) return 'failed';
     const isHit = failing?.op === null ? changes(operation) : failing?.op === operation.op;
     if (failing !== null && isHit) {
       this.#faults.failing = null;
-      return failed(failing.code, operation);
+      return failing.code;
     }
-    if (isFull && 'data' in operation && operation.data.length > 0) {
-      return failed('full', operation);
-    }
-    return this.#volume.perform(operation, startAt, doneAt);
+    return isFull && 'data' in operation && operation.data.length > 0 ? 'full' : null;
   }
 }
 

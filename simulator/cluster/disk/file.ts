@@ -11,7 +11,7 @@ export interface Moment {
   readonly startAt: number;
 }
 
-/** A write at the end that the file had at that time, or a truncation to `size`. */
+/** A write, or a truncation to `size`. */
 type FileRecord = Moment &
   (
     | { readonly kind: 'write'; readonly at: number; readonly data: Uint8Array }
@@ -21,10 +21,14 @@ type FileRecord = Moment &
 export interface FileState {
   readonly durable: Uint8Array;
   readonly records: readonly FileRecord[];
+  readonly cached?: Uint8Array;
 }
 
 /** The size of an atomic write. */
 export const SECTOR_BYTES = 512;
+
+/** For each operation of the disk. A recovery has about 30, so an eviction can come before it, in it, or after it. */
+const EVICTION_CHANCE = 0.03;
 
 /** A byte array that can grow. */
 class Bytes {
@@ -70,17 +74,21 @@ class Bytes {
 export class DiskFile {
   #seen: Bytes;
   #durable: Bytes;
+  /** After a failed sync: what the cache has in place of `#durable`. Otherwise null. */
+  #cached: Bytes | null;
   /** Changes that are not durable yet, in order. */
   #records: FileRecord[];
 
   constructor(state: FileState = { durable: new Uint8Array(0), records: [] }) {
     this.#durable = new Bytes(state.durable);
+    this.#cached = state.cached === undefined ? null : new Bytes(state.cached);
     this.#records = [...state.records];
     this.#seen = this.#rebuilt();
   }
 
   dump(): FileState {
-    return { durable: this.#durable.contents().slice(), records: [...this.#records] };
+    const state = { durable: this.#durable.contents().slice(), records: [...this.#records] };
+    return this.#cached === null ? state : { ...state, cached: this.#cached.contents().slice() };
   }
 
   get size(): number {
@@ -96,8 +104,8 @@ export class DiskFile {
     return this.#durable.contents();
   }
 
-  write(data: Uint8Array, { number, startAt }: Moment): void {
-    this.#add({ kind: 'write', at: this.#seen.size, data, number, startAt });
+  write(at: number, data: Uint8Array, { number, startAt }: Moment): void {
+    this.#add({ kind: 'write', at, data, number, startAt });
   }
 
   truncate(size: number, { number, startAt }: Moment): void {
@@ -111,13 +119,38 @@ export class DiskFile {
 
   /** Completes a sync that was requested after record `upTo`. */
   sync(upTo: number): void {
-    let synced = 0;
-    for (const record of this.#records) {
-      if (record.number > upTo) break;
+    for (const record of this.#takeRecords(upTo)) {
       this.#durable.apply(record);
-      synced++;
+      this.#cached?.apply(record);
     }
-    this.#records.splice(0, synced);
+  }
+
+  /**
+   * Fails such a sync as Linux does: the written pages count as clean. Programs still read them, but no later sync
+   * writes them, and the disk has zeros or the old bytes (Rebello et al., USENIX ATC 2020).
+   */
+  failSync(upTo: number): void {
+    for (const record of this.#takeRecords(upTo)) {
+      this.#cached ??= new Bytes(this.#durable.contents());
+      this.#cached.apply(record);
+      this.#durable.resize(this.#cached.size);
+    }
+  }
+
+  #takeRecords(upTo: number): FileRecord[] {
+    const later = this.#records.findIndex(({ number }) => number > upTo);
+    return this.#records.splice(0, later < 0 ? this.#records.length : later);
+  }
+
+  /** The cache may drop clean pages at any time. Programs then see what the disk has. */
+  mayEvict(random: DiskChance): void {
+    if (this.#cached === null || random.next() >= EVICTION_CHANCE) return;
+    this.#evict();
+  }
+
+  #evict(): void {
+    this.#cached = null;
+    this.#seen = this.#rebuilt();
   }
 
   /** Removes changes that have not begun yet. */
@@ -134,6 +167,7 @@ export class DiskFile {
    * rewritten keeps its old content.
    */
   crash(random: DiskChance): void {
+    if (this.#cached !== null) this.#evict();
     const records = this.#records;
     this.#records = [];
     if (records.length === 0) return;
@@ -150,11 +184,11 @@ export class DiskFile {
 
   spoil(at: number, data: Uint8Array): void {
     this.#durable.put(at, data);
-    this.#seen = this.#rebuilt();
+    this.#evict();
   }
 
   #rebuilt(): Bytes {
-    const bytes = new Bytes(this.#durable.contents());
+    const bytes = new Bytes((this.#cached ?? this.#durable).contents());
     for (const record of this.#records) bytes.apply(record);
     return bytes;
   }

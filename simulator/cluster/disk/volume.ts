@@ -8,7 +8,7 @@ import { DiskNames, type NamesState } from './names.js';
 
 /** An active sync, and the records that it makes durable when it completes. */
 type Sync = { readonly doneAt: number; readonly upTo: number } & (
-  | { readonly file: number }
+  | { readonly file: number; readonly fails?: true }
   | { readonly directory: string }
 );
 
@@ -139,14 +139,14 @@ export class DiskVolume {
       case 'write-file': {
         const file = this.#create(operation.path, at);
         file.truncate(0, at);
-        file.write(operation.data, at);
+        file.write(0, operation.data, at);
         return DONE;
       }
       case 'append':
       case 'append-sync': {
         const file = this.#create(operation.path, at);
         if (file.size !== operation.size) return misplaced(operation.path, file.size);
-        file.write(operation.data, at);
+        file.write(operation.size, operation.data, at);
         return operation.op === 'append' ? DONE : this.#sync(operation.path, at, doneAt);
       }
       case 'sync':
@@ -180,6 +180,15 @@ export class DiskVolume {
     }
   }
 
+  /** Begins a sync that fails: see `DiskFile.failSync`. */
+  failSync(path: string, doneAt: number): void {
+    this.#syncs.push({ file: this.names.find(path), fails: true, upTo: this.#nextRecord++, doneAt });
+  }
+
+  mayEvict(random: DiskChance): void {
+    for (const file of this.#files.values()) file.mayEvict(random);
+  }
+
   #bytes(file: number): Uint8Array {
     return this.#files.get(file)?.contents() ?? new Uint8Array(0);
   }
@@ -202,8 +211,9 @@ export class DiskVolume {
   }
 
   #makeDurable(sync: Sync): void {
-    if ('file' in sync) this.#files.get(sync.file)?.sync(sync.upTo);
-    else this.names.sync(sync.directory, sync.upTo);
+    if ('directory' in sync) this.names.sync(sync.directory, sync.upTo);
+    else if (sync.fails) this.#files.get(sync.file)?.failSync(sync.upTo);
+    else this.#files.get(sync.file)?.sync(sync.upTo);
   }
 }
 

@@ -25,9 +25,10 @@ export class DurableOnDisk implements Property {
   private readonly seen = new Map<number, Seen>();
   private reports = 0;
 
-  started({ id, replica }: NodeView): void {
-    const { durableIndex, lastIndex, lastTerm } = replica.raft;
-    this.seen.set(id, { durableIndex, lastIndex, lastTerm, suspicion: SUSPICION });
+  started(node: NodeView): void {
+    const { durableIndex, lastIndex, lastTerm } = node.replica.raft;
+    this.seen.set(node.id, { durableIndex, lastIndex, lastTerm, suspicion: SUSPICION });
+    check(node, durableIndex);
   }
 
   stepped(node: NodeView): void {

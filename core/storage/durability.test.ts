@@ -20,6 +20,8 @@ type Action =
   | { readonly do: 'wait' }
   /** Part of what is under way gets done. */
   | { readonly do: 'pause' }
+  /** The sync of new entries fails, and the node restarts without a reboot. */
+  | { readonly do: 'fail' }
   | { readonly do: 'crash' }
   | { readonly do: 'kill' };
 
@@ -56,6 +58,7 @@ const action: fc.Arbitrary<Action> = fc.oneof(
         'vote',
         'wait',
         'pause',
+        'fail',
         'crash',
         'kill',
       )
@@ -126,6 +129,9 @@ class User {
       case 'pause':
         this.bench.wait(0.7);
         break;
+      case 'fail':
+        this.#failSync();
+        break;
       case 'crash':
         this.bench.crash();
         this.restart();
@@ -145,6 +151,19 @@ class User {
     }
     this.log.push(...entries);
     this.bench.storage.append(entries);
+  }
+
+  #failSync(): void {
+    const { bench } = this;
+    bench.disk.failNext('failed', 'append-sync');
+    this.#append(commands(this.log.length + 1, 3, this.#term));
+    while (bench.deliver());
+    expect(bench.events.pop()?.type).toBe('failed');
+    bench.kill();
+    // The first recovery may fail in the same way.
+    bench.disk.failNext('failed', 'sync');
+    expect(bench.recover()).toMatchObject({ code: 'disk-failed' });
+    this.restart();
   }
 
   #truncate(from: number): void {
@@ -237,7 +256,7 @@ function play(seed: number, script: readonly Action[], rules = RULES): void {
   user.act({ do: 'crash' });
 }
 
-test('rules 20, 32, 35, R32: any appends, cuts, snapshots, votes and crashes', () => {
+test('rules 20, 32, 35, R32: any appends, cuts, snapshots, votes, failed syncs and crashes', () => {
   fc.assert(
     fc.property(fc.nat(), scripts, (seed, script) => {
       play(seed, script);
@@ -249,6 +268,7 @@ test('rules 20, 32, 35, R32: any appends, cuts, snapshots, votes and crashes', (
 test.each([
   ['entries reported before they are synced', { ...RULES, syncsBeforeReporting: () => false }],
   ['no sync of the directory (rule 32)', { ...RULES, syncsDirectory: () => false }],
+  ['the cache trusted after a failed sync', { ...RULES, rewritesUnconfirmed: () => false }],
   ['every tail taken for damage', { ...RULES, isDamage: () => true }],
 ])('a mutant is caught: %s', (_name, rules) => {
   const details = fc.check(

@@ -26,6 +26,11 @@ export interface StorageRules {
    * dropped the data (Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020).
    */
   failureOf(result: DiskResult): DiskFailure | null;
+  /**
+   * Recovery writes the part of the log that no note confirms again. After a failed sync, Linux keeps those bytes in
+   * its cache as if they were on the disk, and the next sync succeeds without writing them.
+   */
+  rewritesUnconfirmed(): boolean;
   /** Rule 34: a snapshot replaces the log if the log does not have the snapshot's last entry. */
   snapshotReplacesLog(termInLog: number | null, termOfSnapshot: number): boolean;
   /** Rule 35: a snapshot that is not newer than the committed state of this node is not installed. */
@@ -41,6 +46,7 @@ export const RULES = Object.freeze<StorageRules>({
   announcesCut: () => true,
   reportsAfterCut: (writing, cutFrom) => Math.min(writing, cutFrom - 1),
   failureOf: (result) => (result.ok ? null : result),
+  rewritesUnconfirmed: () => true,
   snapshotReplacesLog: (termInLog, termOfSnapshot) => termInLog !== termOfSnapshot,
   isOlderSnapshot: (index, committed) => index <= committed,
 });

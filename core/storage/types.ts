@@ -36,6 +36,13 @@ export type DiskOperation =
       readonly size: number;
       readonly data: Uint8Array;
     }
+  /** Writes in place from `offset` to the end of the file, without truncating it. A sync must follow. */
+  | {
+      readonly op: 'overwrite';
+      readonly path: string;
+      readonly offset: number;
+      readonly data: Uint8Array;
+    }
   /** fsync: content and length of the file survive a power failure. */
   | { readonly op: 'sync'; readonly path: string }
   /** Makes the names in the directory survive a power failure. Does nothing on platforms that do not support it. */

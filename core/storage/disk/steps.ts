@@ -39,7 +39,7 @@ export function* perform(operation: DiskOperation): Steps<DiskResult & { ok: tru
     result.code === 'full' ? 'Make room on this disk' : 'Repair the disk or its permissions';
   throw new Refused({
     code: 'disk-failed',
-    message: `${result.message}. ${remedy}, then start again; no stored data is lost.`,
+    message: `${result.message}. ${remedy}; no stored data is lost.`,
   });
 }
 

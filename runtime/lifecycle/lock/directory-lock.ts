@@ -202,8 +202,9 @@ export class DirectoryLock implements DirectoryClaim {
   /** Releases the directory. Nothing may write to it any more. */
   async release(): Promise<void> {
     await this.#stopRenewing();
-    // Write to our own file, even if another process has replaced it by now.
-    await writeRecord(this.#file, { ...this.#record, state: 'released' });
+    // Write to our own file, even if another process has replaced it by now. If the disk fails, the next process takes
+    // the directory as after a kill.
+    await writeRecord(this.#file, { ...this.#record, state: 'released' }).catch(() => undefined);
     await this.abandon();
     await this.#target.handle?.close();
   }

@@ -42,7 +42,10 @@ export async function prepareDirectory(
   log: Log,
 ): Promise<void> {
   refuseMisplacedData(config);
-  await makeDataDirectory(config.dataDirectory);
+  await makeDataDirectory(config.dataDirectory).catch((error: unknown) => {
+    const explained = explainDiskError((error as Error).cause, config.dataDirectory);
+    throw explained instanceof DiskFailed ? explained : error;
+  });
   const ownerProblem = checkOwners(config.dataDirectory);
   if (ownerProblem !== null) {
     await announceRefusal(config, identities, ownerProblem);
@@ -93,10 +96,15 @@ function hasNoData(result: RecoveredReplica | Blank | Refusal): result is Recove
   return !('code' in result) && result.snapshot === null && result.entries.length === 0;
 }
 
-/** Turns the error of a full disk into a `StartRefused` that names DATA_DIR. Returns any other error unchanged. */
-export function explainFullDisk(error: unknown, directory: string): unknown {
+/** The disk was full or failed during a start. A later start may succeed. */
+export class DiskFailed extends StartRefused {}
+
+/** Turns the error of a full or failing disk into `DiskFailed`. Returns any other error unchanged. */
+export function explainDiskError(error: unknown, directory: string): unknown {
+  if (errorCode(error) === 'EIO')
+    return new DiskFailed(`DATA_DIR: the disk of ${directory} fails: ${(error as Error).message}`);
   if (!['ENOSPC', 'EDQUOT'].includes(errorCode(error))) return error;
-  return new StartRefused(
+  return new DiskFailed(
     `DATA_DIR: the disk of ${directory} is full. Free some space there, but delete no file of the node`,
   );
 }
@@ -111,7 +119,7 @@ export async function explainRefusal(
     ({ bavail, bsize }) => `${bavail * bsize} bytes are free there`,
     (error: unknown) => String(error),
   );
-  return new StartRefused(`DATA_DIR ${directory} (${freeSpaceText}): ${message}`);
+  return new DiskFailed(`DATA_DIR ${directory} (${freeSpaceText}): ${message}`);
 }
 
 /**

@@ -1,9 +1,8 @@
 /**
  * Runs a node as a program, for the `main.ts` of the leader and the follower. `runNode` loads the settings, starts the
- * node (`start.ts`), and adds the audit log, health checks and metrics. `runNode` also restarts a node whose full disk
- * has room again, and an empty node that finds its cluster.
+ * node (`start.ts`), and adds the audit log, health checks and metrics. `restarts.ts` starts it again in this process
+ * if that solves its problem.
  */
-import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import {
   explainListenError,
@@ -17,7 +16,6 @@ import {
   loadIdentities,
   runService,
   chooseHttpIdentity,
-  type RunningService,
   type ServiceTools,
 } from '#runtime/lifecycle/index.js';
 import { ConnectionLimit } from '#runtime/rpc/envelope/index.js';
@@ -30,11 +28,11 @@ import {
 } from '#runtime/telemetry/index.js';
 import { nodeProfiles, warnDaily } from '#runtime/tls/index.js';
 import { AuditLog } from './files/audit-log.js';
-import { hasRoom } from './files/free-space.js';
 import { connectionLimits } from './grpc-servers.js';
 import { waitForOtherCluster } from './peers/find-cluster.js';
 import { orderCandidates, isClusterRestart } from './peers/local-nodes.js';
 import { addNodeMetrics } from './telemetry/node-metrics.js';
+import { serveWithRestarts, type ServingNode } from './restarts.js';
 import { startNode, type RunningNode, type StartOptions } from './start.js';
 import { PRODUCTION, type Environment } from './environment.js';
 
@@ -59,57 +57,6 @@ export function runNode(
         return serve(config, { asksToLead, asksAgain, environment }, tools);
       }),
   );
-}
-
-const RESTART_POLL_MS = 1_000;
-/** Prevents a restart loop: a disk with a quota can refuse writes although it reports free space. */
-const RESTART_INTERVAL_MS_MIN = 10_000;
-
-interface ServingNode extends RunningService {
-  /** Whether the disk was full. The node then writes nothing until it restarts. */
-  isDiskFull(): boolean;
-  /** Whether the node has no data, and would enter another cluster at its next start. */
-  hasFoundCluster(): boolean;
-}
-
-/** Runs the node, and restarts it in this process when a restart solves the node's problem. */
-async function serveWithRestarts(
-  { dataDirectory }: NodeConfig,
-  { faultInjector }: Environment,
-  { log, fatal }: ServiceTools,
-  start: () => Promise<ServingNode>,
-): Promise<RunningService> {
-  let serving = await start();
-  let restarting = Promise.resolve();
-  let restartedAt = -Infinity;
-  const findReason = async (): Promise<string | null> => {
-    if (serving.hasFoundCluster()) return 'it has no data, and has found its cluster';
-    if (!serving.isDiskFull() || performance.now() - restartedAt < RESTART_INTERVAL_MS_MIN)
-      return null;
-    const hasInjectedDiskFault = (faultInjector?.diskFaults().length ?? 0) > 0;
-    if (hasInjectedDiskFault || !(await hasRoom(dataDirectory))) return null;
-    return 'its disk was full, and has room again';
-  };
-  const restartIfPossible = async (): Promise<void> => {
-    const reason = await findReason();
-    if (reason === null) return;
-    log('warn', 'starts-again', { message: `starts again: ${reason}` });
-    await serving.stop();
-    serving = await start();
-    restartedAt = performance.now();
-  };
-  const timer = setInterval(() => {
-    restarting = restarting.then(restartIfPossible).catch(fatal);
-  }, RESTART_POLL_MS);
-  return {
-    label: serving.label,
-    notReady: () => serving.notReady(),
-    stop: async () => {
-      clearInterval(timer);
-      await restarting;
-      await serving.stop();
-    },
-  };
 }
 
 async function serve(
@@ -169,7 +116,6 @@ async function serve(
     fatal,
   );
   return {
-    label: `node ${config.nodeId} (${config.name}) on port ${config.port}`,
     notReady,
     isDiskFull: () => node.replica.state().problem === 'disk-full',
     hasFoundCluster: () => hasFoundCluster,

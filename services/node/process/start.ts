@@ -47,7 +47,7 @@ import { Replica, type RecoveredReplica } from '../replica.js';
 import { describeReport } from '../status/report-text.js';
 import {
   prepareDirectory,
-  explainFullDisk,
+  explainDiskError,
   explainRefusal,
   recoverDirectory,
 } from './open-directory.js';
@@ -158,7 +158,7 @@ export async function startNode(config: NodeConfig, options: StartOptions): Prom
         message: `waits for its data directory: ${message}`,
       }),
   }).catch((error: unknown) => {
-    throw explainFullDisk(error, config.dataDirectory);
+    throw explainDiskError(error, config.dataDirectory);
   });
   log('info', 'starts-as-follower', {
     message: `starts as follower, with its files in ${config.dataDirectory}`,
@@ -172,7 +172,7 @@ export async function startNode(config: NodeConfig, options: StartOptions): Prom
     await lock.release();
     throw error instanceof Refused
       ? await explainRefusal(error.refusal, config.dataDirectory)
-      : explainFullDisk(error, config.dataDirectory);
+      : explainDiskError(error, config.dataDirectory);
   }
 }
 
@@ -193,9 +193,15 @@ async function startLocked(
     (event, { message, next }) => options.log('warn', event, { message: `${message} · ${next}` }),
   );
 
+  const closeDisk = async (error: unknown): Promise<never> => {
+    await disk.close();
+    throw error;
+  };
   // No closure may capture `recovered`, because that would keep the whole recovered log in memory.
-  const recovered = await recoverDirectory(settings, disk, tls.client, options.log);
-  const recorded = await recordAddress(settings, disk, recovered);
+  const recovered = await recoverDirectory(settings, disk, tls.client, options.log).catch(
+    closeDisk,
+  );
+  const recorded = await recordAddress(settings, disk, recovered).catch(closeDisk);
   const identity = options.asksAgain === true ? { ...recorded, askedToLead: false } : recorded;
   const capacity = settings.dataBytesMax ?? settings.memory.data;
   const config = { ...settings, clusterId: identity.clusterId, capacity };

@@ -152,6 +152,24 @@ test('a failure is sticky for its lane, until the next process', () => {
   expect(rig.text('f')).toBe('onetwo');
 });
 
+test('after a failed sync, only the cache has the bytes, until they are written again', () => {
+  const afterFailure = (...more: DiskOperation[]) =>
+    outcomes((rig) => {
+      rig.submit(...made('f', 'synced'));
+      rig.disk.failNext('failed', 'sync');
+      rig.submit(append('f', 6, 'abc'), { op: 'sync', path: 'f' });
+      rig.settle();
+      rig.disk.kill();
+      expect(rig.text('f')).toBe('syncedabc');
+      rig.submit(...more, { op: 'sync', path: 'f' });
+      rig.settle();
+    });
+
+  expect(afterFailure()).toEqual(new Set(['synced\0\0\0']));
+  const again = { op: 'overwrite', path: 'f', offset: 6, data: data('abc') } as const;
+  expect(afterFailure(again)).toEqual(new Set(['syncedabc']));
+});
+
 test('a full disk refuses to extend files, but still reads and removes them', () => {
   const rig = new Rig();
   rig.submit(append('f', 0, 'one'));

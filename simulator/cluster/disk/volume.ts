@@ -149,6 +149,9 @@ export class DiskVolume {
         file.write(operation.size, operation.data, at);
         return operation.op === 'append' ? DONE : this.#sync(operation.path, at, doneAt);
       }
+      case 'overwrite':
+        this.#create(operation.path, at).write(operation.offset, operation.data, at);
+        return DONE;
       case 'sync':
         return this.#sync(operation.path, at, doneAt);
       case 'truncate': {
@@ -182,7 +185,12 @@ export class DiskVolume {
 
   /** Begins a sync that fails: see `DiskFile.failSync`. */
   failSync(path: string, doneAt: number): void {
-    this.#syncs.push({ file: this.names.find(path), fails: true, upTo: this.#nextRecord++, doneAt });
+    this.#syncs.push({
+      file: this.names.find(path),
+      fails: true,
+      upTo: this.#nextRecord++,
+      doneAt,
+    });
   }
 
   mayEvict(random: DiskChance): void {

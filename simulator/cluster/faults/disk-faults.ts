@@ -10,6 +10,7 @@ const FAILING_OPERATIONS = [
   null,
   'append-sync',
   'append',
+  'overwrite',
   'sync',
   'write-file',
   'rename',

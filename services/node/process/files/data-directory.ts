@@ -47,7 +47,9 @@ export async function makeDataDirectory(directory: string): Promise<string[]> {
   } catch (error) {
     const reason =
       ownerProblem(absolute, 'write') ?? (error instanceof Error ? error.message : String(error));
-    throw new StartRefused(`DATA_DIR: can't make the data directory ${directory}: ${reason}`);
+    throw new StartRefused(`DATA_DIR: can't make the data directory ${directory}: ${reason}`, {
+      cause: error,
+    });
   }
 }
 

@@ -3,8 +3,15 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { jest } from '@jest/globals';
 import { logIndex, nodeId, term, type Entry } from '#core/raft/index.js';
-import { encodeCommitted, inspect, Storage, type StorageEvent } from '#core/storage/index.js';
+import {
+  encodeCommitted,
+  inspect,
+  Storage,
+  type Steps,
+  type StorageEvent,
+} from '#core/storage/index.js';
 import {
   COMMITTED,
   SNAPSHOTS,
@@ -188,6 +195,45 @@ afterEach(async () => {
     expect([warnings, changed()]).toEqual([[], []]);
     expect(await append(6, 'next')).toBe('log-durable');
     expect((await inspected()).verdict.code).toBe('sound');
+  });
+
+  test('a failed sync that a check has met also fails the next write', async () => {
+    const handle = await fs.promises.open(at(NEWEST));
+    const full = Object.assign(new Error('no space'), { code: 'ENOSPC' });
+    const sync = jest.spyOn(Object.getPrototypeOf(handle) as typeof handle, 'sync');
+    sync.mockRejectedValueOnce(full);
+    await handle.close();
+    fs.utimesSync(at(NEWEST), 0, 0);
+
+    await disk.check(false);
+
+    expect(await append(6, 'next')).toBe('failed');
+    sync.mockRestore();
+  });
+
+  test('recovery writes what it has read, even if the cache has dropped it since', async () => {
+    await disk.close();
+    const steps = Storage.recover(EXPECT);
+    function* withEviction(): Steps<void> {
+      for (let step = steps.next(); step.done !== true; step = steps.next(yield step.value)) {
+        if (step.value.op !== 'overwrite') continue;
+        const { path, offset } = step.value;
+        fs.writeFileSync(at(path), fs.readFileSync(at(path)).fill(0, offset));
+        isEvicted = true;
+      }
+    }
+    let isEvicted = false;
+    disk = new FileDisk(
+      directory,
+      () => undefined,
+      PERMANENT_CLAIM,
+      (event) => warnings.push(event),
+    );
+
+    await disk.runStart(withEviction());
+    await disk.check(true);
+
+    expect([isEvicted, warnings, changed()]).toEqual([true, [], []]);
   });
 
   test.each([

@@ -76,6 +76,8 @@ export class GuardedFile {
    * 3. That check must not sync either: after a failed write or fsync, the state of the file is unknown.
    */
   #hasIncompleteWrite = false;
+  /** The error of a failed sync, which every later sync repeats. See `#sync`. */
+  #syncError: Error | null = null;
   #isClosed = false;
   #copyBytesMax = SMALL_FILE_BYTES;
   #content = new FileContent(SMALL_FILE_BYTES);
@@ -143,9 +145,20 @@ export class GuardedFile {
       const dsyncHandle = canUseDsync ? this.#dsyncHandle : null;
 
       await writeAll((dsyncHandle ?? this.#handle).fd, data, this.size);
-      if (isDurable && dsyncHandle === null) await syncData(this.#handle.fd);
+      if (isDurable && dsyncHandle === null) await this.#sync(() => syncData(this.#handle.fd));
 
       this.#isUnsynced = !isDurable;
+      this.#content.add(data);
+    });
+  }
+
+  /** Replaces the bytes from `offset` to the end in place. Those that the file had when it was opened do not count. */
+  overwrite(offset: number, data: Uint8Array): Promise<void> {
+    return this.#guardedWrite(async () => {
+      if (this.size < offset) throw new Error(`${this.#path} was shortened by another program`);
+      this.#content = await readContent(this.#bestCopy(offset), this.#copyBytesMax);
+      this.#isUnsynced = true;
+      await writeAll(this.#handle.fd, data, offset);
       this.#content.add(data);
     });
   }
@@ -160,10 +173,26 @@ export class GuardedFile {
 
   sync(): Promise<void> {
     return this.#enqueue(async () => {
-      await this.#handle.sync();
+      await this.#sync();
       this.#isUnsynced = false;
       if (this.#haveStatsChanged()) await this.#verifyOrRepair();
     });
+  }
+
+  /**
+   * Linux reports lost bytes only once, and the storage may not be the first to ask:
+   * 1. Another program touches a snapshot that is being written. `check` syncs it, and finds the disk full.
+   * 2. Later, the storage syncs the snapshot. That would succeed, although the disk lacks a part.
+   */
+  async #sync(perform = (): Promise<void> => this.#handle.sync()): Promise<void> {
+    if (this.#syncError !== null) throw this.#syncError;
+    try {
+      await perform();
+    } catch (error) {
+      this.#syncError = error as Error;
+      this.#isUnsynced = true;
+      throw error;
+    }
   }
 
   rename(name: string): Promise<void> {
@@ -173,7 +202,7 @@ export class GuardedFile {
       this.#name = name;
       this.#path = path;
       // Windows stores a change of metadata when the file is flushed (Microsoft, "File Caching").
-      if (process.platform === 'win32') await this.#handle.sync();
+      if (process.platform === 'win32') await this.#sync();
     });
   }
 
@@ -259,7 +288,7 @@ export class GuardedFile {
       const change = await this.#detectChange();
       if (change === null) {
         // Another program may have written the same bytes without a sync. But no sync may follow a failed write.
-        if (!this.#hasIncompleteWrite) await this.#handle.sync();
+        if (!this.#hasIncompleteWrite && this.#syncError === null) await this.#sync();
         this.#lastGoodStats = actual;
         return;
       }

@@ -176,6 +176,16 @@ test.each(WINDOWS_ENCODINGS)('a .env in %s is read', (_, encode) => {
   expect(loadClientConfig([], {}, stood).timeoutMs).toBe(5_000);
 });
 
+test('a setting in Windows-1252 is an error, but a comment or the value of an application is not', () => {
+  const complaintAbout = (text: string, load: typeof loadClientConfig | typeof loadNodeConfig) => {
+    write(stood, Buffer.from(text, 'latin1'));
+    return complaintOf(() => load([], {}, stood));
+  };
+  expect(complaintAbout('DATA_DIR=Büro/data\n', loadNodeConfig)).toMatch(/DATA_DIR.*as UTF-8/s);
+  expect(complaintAbout('# Büro\nNODE_ID=6788 # Büro\n', loadNodeConfig)).toBe('');
+  expect(complaintAbout('CITY=Málaga\n', loadClientConfig)).toBe('');
+});
+
 test('a line that PowerShell has appended in UTF-16 is an error', () => {
   const appended = Buffer.from('RELEVO_TIMEOUT=5s\r\n', 'utf16le');
   write(stood, Buffer.concat([Buffer.from('NODE_ID=6788\n'), appended]));

@@ -34,6 +34,8 @@ const ASSIGNMENT = /^\s*(?:export\s+)?([\w.-]+)\s*(?:(?:=|:\s)\s*(.*))?/;
 const BLANK_OR_COMMENT = /^\s*(?:#|$)/;
 /** Matches an unquoted value such as `abc#def`, which dotenv would cut at the `#`. */
 const CUT_BY_HASH = /^(?!["'`])[^#]*[^#\s]#/;
+/** What a byte that is not UTF-8 becomes, such as an umlaut in Windows-1252. */
+const INVALID_BYTE = '\uFFFD';
 const PROTO_LINE = /^\s*(?:export\s+)?__proto__\s*(?:=|:\s)/m;
 
 /**
@@ -112,7 +114,12 @@ export function readDotEnv(
       ? CLIENT_NAMES.flatMap(variableNames).includes(name)
       : !isShared || (ALL_NAMES.includes(name) && !isIgnored(name));
   for (const problem of findInvalidLines(text, file, isForRelevo)) problems.push(problem);
-  // The loop above misses the name __proto__, because it never becomes a key of the parsed object.
+  // Another encoding does no harm in a comment, or in a value of an application.
+  for (const [name, value] of Object.entries(values)) {
+    if (isForRelevo(name) && value.includes(INVALID_BYTE))
+      problems.push({ name, given: `in ${file}`, expected: 'this is not UTF-8; save the file as UTF-8' });
+  }
+  // The first loop misses the name __proto__, because it never becomes a key of the parsed object.
   if (strictness === 'ours' && PROTO_LINE.test(text)) {
     const expected = 'no setting has this name; remove the line';
     problems.push({ name: '__proto__', given: `in ${file}`, expected });

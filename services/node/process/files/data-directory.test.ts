@@ -78,6 +78,18 @@ test('a folder may have files that a node leaves alone, and an empty mount point
   await expect(makeDataDirectory(root)).resolves.toEqual([tmpdir()]);
 });
 
+test.each(['$USER', 'data-${USER}', '$(whoami)', '%USERNAME%', 'B\uFFFDro'])(
+  'a folder %s is never created, but is used if it exists',
+  async (name) => {
+    const directory = path.join(root, 'home', name, 'relevo');
+    await expect(makeDataDirectory(directory)).rejects.toThrow('the node would start empty');
+    expect(await readdir(root)).toEqual([]);
+
+    await mkdir(path.dirname(directory), { recursive: true });
+    await expect(makeDataDirectory(directory)).resolves.toEqual([path.dirname(directory)]);
+  },
+);
+
 test('a file in place of the directory is refused', async () => {
   await writeFile(path.join(root, 'file'), '');
   await expect(makeDataDirectory(path.join(root, 'file'))).rejects.toThrow('file is a file');
@@ -127,6 +139,23 @@ describe('a node whose data is in the directory ada', () => {
     expect(start('staging', 'staging', at(7787))).not.toThrow();
     const moved = { ...at(7787), movedTo: ['127.0.0.1:7787'] };
     expect(start('staging', 'staging', moved)).toThrow(/set DATA_DIR=\S+ada/);
+  });
+
+  test.each([
+    ['127.0.0.1', 'localhost'],
+    ['localhost', '127.0.0.1'],
+    ['127.0.0.1', '::1'],
+    ['127.0.0.1', '10.0.0.5'],
+    ['old.example', 'new.example'],
+    ['192.0.2.7', '192.0.2.8'],
+  ])('is found if only its host has changed from %s to %s', async (before, host) => {
+    await writeIdentity(`${before}:6787`);
+    expect(start('web1', 'web1', { host })).toThrow(/set DATA_DIR=\S+ada/);
+    expect(start('.', 'ada', { host })).toThrow(/set DATA_DIR=\S+ada/);
+  });
+
+  test('does not stop a second cluster with the same port at another address of this machine', () => {
+    expect(start('staging', 'staging', { host: '127.0.0.2' })).not.toThrow();
   });
 
   test('is found at any address if its directory records none', async () => {

@@ -4,9 +4,12 @@
  */
 import { accessSync, constants, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
+import { isIP } from 'node:net';
 import { basename, dirname, join, resolve } from 'node:path';
 import { clusterNameOf } from '#core/identity/cluster-id.js';
-import { DIRECTORY_MODE, type NodeConfig } from '#runtime/config/index.js';
+import { DIRECTORY_MODE, parseNodeAddress, type NodeConfig } from '#runtime/config/index.js';
+import { isOwnHost, thisMachine } from '#runtime/config/host/machine.js';
+import { isLoopback } from '#runtime/tls/index.js';
 import { ownerProblem, StartRefused, userName } from '#runtime/lifecycle/index.js';
 import { isLockFile } from '#runtime/lifecycle/lock/record.js';
 import { ownAddress, type OwnAddressConfig } from '../copied-disk.js';
@@ -22,6 +25,7 @@ import { shellQuote } from '#core/text/shell-quote.js';
  */
 export async function makeDataDirectory(directory: string): Promise<string[]> {
   const absolute = resolve(directory);
+  refuseUnmeantName(absolute);
   if (isEtcdDataDirectory(absolute)) {
     throw new StartRefused(
       `DATA_DIR: ${directory} has the data of etcd, and a node would start without it. Save a snapshot of etcd, and restore it ` +
@@ -53,6 +57,23 @@ export async function makeDataDirectory(directory: string): Promise<string[]> {
   }
 }
 
+/** A name with one of these is not the one that the user meant. */
+const UNMEANT_NAMES: readonly (readonly [RegExp, string])[] = [
+  [/\$[{(A-Za-z_]|%\w+%/, 'Write the path in full, because only a shell replaces a variable'],
+  [/\uFFFD/, 'Set the path in UTF-8'],
+];
+
+/** Throws `StartRefused` if the node would create a folder with such a name. A folder that exists may have any name. */
+function refuseUnmeantName(absolute: string): void {
+  for (let path = absolute; !existsSync(path) && path !== dirname(path); path = dirname(path)) {
+    const [, remedy] = UNMEANT_NAMES.find(([pattern]) => pattern.test(basename(path))) ?? [];
+    if (remedy === undefined) continue;
+    throw new StartRefused(
+      `DATA_DIR: ${path} does not exist, so the node would start empty. ${remedy}. If that name is right, create the folder`,
+    );
+  }
+}
+
 /**
  * Throws `StartRefused` if the node would start empty, although its data is nearby: beside `dataDirectory` after a
  * change of NODE_NAME, or inside it if DATA_DIR names the parent. A node that has its own data looks nowhere else.
@@ -73,7 +94,7 @@ export function refuseMisplacedData(config: PlaceOfNode, list = listIfReadable):
   if (found === undefined || hasOwnData()) return;
   throw new StartRefused(
     `DATA_DIR: ${dataDirectory} has no data of a node, but ${found} has that of node ${nodeId}. ` +
-      `If that node has stopped, set DATA_DIR=${shellQuote(found)}. To start without that data instead, rename its directory`,
+      `If that node has stopped, set DATA_DIR=${shellQuote(found)}. To start without that data instead, rename its directory. For a second cluster, set another CLUSTER_NAME`,
   );
 }
 
@@ -86,9 +107,23 @@ function hasDataOf(config: PlaceOfNode, directory: string): boolean {
   // A renamed directory was set aside.
   if (identity?.nodeId !== config.nodeId || identity.name !== basename(directory)) return false;
   if (clusterNameOf(identity.clusterId) !== config.clusterName) return false;
-  // A node at another address belongs to a second cluster, unless this node has moved from there.
-  const isElsewhere = identity.address !== undefined && identity.address !== ownAddress(config);
-  return !isElsewhere || config.movedTo !== null;
+  // A node that could run beside this one belongs to a second cluster, unless this node has moved from there.
+  return config.movedTo !== null || !canRunTogether(identity.address ?? '', ownAddress(config));
+}
+
+/**
+ * Whether two nodes of this machine are meant to have these addresses at the same time. Another host alone does not
+ * show that: a node may have got a name for its address, a new address, or a network address in place of loopback.
+ */
+function canRunTogether(recorded: string, own: string): boolean {
+  const [one, other] = [parseNodeAddress(recorded), parseNodeAddress(own)];
+  if (one === null || other === null) return false;
+  if (one.port !== other.port) return true;
+  const isSameKind =
+    isIP(one.host) !== 0 &&
+    isIP(one.host) === isIP(other.host) &&
+    isLoopback(one.host) === isLoopback(other.host);
+  return isSameKind && one.host !== other.host && isOwnHost(thisMachine(), one.host);
 }
 
 function identityIn(directory: string): Identity | null {

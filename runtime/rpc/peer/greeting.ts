@@ -46,6 +46,15 @@ export function greetingMismatch(received: PeerGreeting, ours: PeerGreeting): st
   return null;
 }
 
+/** Explains why a process is refused while another one with the same data directory answers at their address. */
+export function describeCopy(greeting: PeerGreeting): string {
+  const { nodeId, name, address } = sanitize(greeting);
+  return (
+    `two processes run as node ${nodeId} (${name}), one of them on a copy of its data directory. The one that answers at ` +
+    `${address} is the member. Stop the other one: see docs/runbooks.md#copied-disk`
+  );
+}
+
 /**
  * Returns true if two lists have the same ids and addresses, but arranged differently. Two hosts could then use the
  * same node id, and both get the vote for that id. Other differences are normal after a membership change.

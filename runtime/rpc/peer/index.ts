@@ -6,6 +6,8 @@ export { PEER_PORT_LIMITS, PeerPort } from './port.js';
 export { logRejections } from '../server/rejection-log.js';
 export { HostNames } from '../transport/host-names.js';
 export { PeerLink, type PeerLinkEvents, type PeerLinkOptions, type PeerLoss } from './link.js';
+export { describeCopy } from './greeting.js';
+export { dialOwnAddress } from './own-address.js';
 export { servePeers, type PeerServerHandler } from './server.js';
 export type { PeerGreeting } from '#proto/generated/relevo/v1/peer.js';
 export type { PeerFrame } from './codec.js';

@@ -173,6 +173,11 @@ export class PeerLink {
     this.#connect();
   }
 
+  /** Replaces the open stream, to learn which process answers at the peer's address. `why` is reported as a loss. */
+  redial(why: string): void {
+    if (this.connected) this.#stream?.lose({ code: status.UNAVAILABLE, details: why });
+  }
+
   /** Closes the link permanently. No event follows. */
   close(): void {
     this.#isClosed = true;

@@ -9,7 +9,7 @@ import { GREETING_TIMEOUT_MS } from '../transport/channel-options.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import { answerStream, type IncomingCall, streamService } from '../server/answer-stream.js';
 import { decodeBatch, encodePeerAnswer, type PeerFrame } from './codec.js';
-import { greetingMismatch } from './greeting.js';
+import { describeCopy, greetingMismatch } from './greeting.js';
 import type { PeerPort } from './port.js';
 
 export const PEER_PATH = '/relevo.v1.Peer/Connect';
@@ -18,6 +18,8 @@ export const PEER_PATH = '/relevo.v1.Peer/Connect';
  * never generate this status. This rules out PERMISSION_DENIED, which gRPC generates when the other side requires TLS.
  */
 export const NO_MEMBER: number = status.NOT_FOUND;
+/** The status for a caller that runs on a copy of this node's own data directory. gRPC never generates it either. */
+export const OWN_COPY: number = status.ALREADY_EXISTS;
 
 export interface PeerServerHandler {
   /** This node's own greeting. The server fills in `toNodeId`. */
@@ -124,6 +126,8 @@ function acceptGreeting(
     return refuse(service, stream, status.UNAUTHENTICATED, text);
   }
   const ours = { ...handler.greeting(), toNodeId: nodeId };
+  if (nodeId === ours.nodeId && theirs.storeId === ours.storeId)
+    return answerOwnIdentity(service, stream, theirs, ours);
   const mismatch = greetingMismatch(theirs, ours);
   if (mismatch !== null) return refuse(service, stream, status.FAILED_PRECONDITION, mismatch);
   const refusal = handler.refusal(theirs);
@@ -140,6 +144,19 @@ function acceptGreeting(
   stream.push(encodePeerAnswer(ours));
   handler.opened(theirs);
   return nodeId;
+}
+
+/** A node that starts dials its own address (`own-address.ts`). Usually it reaches itself. */
+function answerOwnIdentity(
+  service: Service,
+  stream: PeerStream,
+  theirs: PeerGreeting,
+  ours: PeerGreeting,
+): null {
+  if (theirs.incarnation !== ours.incarnation)
+    return refuse(service, stream, OWN_COPY, describeCopy(ours));
+  stream.end();
+  return null;
 }
 
 function refuse({ handler }: Service, stream: PeerStream, code: number, details: string): null {

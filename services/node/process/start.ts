@@ -223,6 +223,7 @@ async function startLocked(
     fatal: options.fatal,
   });
   runReplica(parts, fileChecks);
+  peers.checkOwnAddress();
   peers.connect();
 
   const stop = (): Promise<void> => stopNode(parts, fileChecks);
@@ -297,7 +298,7 @@ async function assembleNode(
     identity: tls.peerClient,
     names: addressCache,
     event: handle,
-    removed: options.fatal,
+    fatal: options.fatal,
     log,
   });
   const operators: Operators = new Operators(replica, handle, options.audit);

@@ -1,15 +1,16 @@
 /** A cluster is not mistaken for another one after its disks were wiped, restored, copied or recovered. */
 import { execSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { inspectDirectory } from '#services/client/cli/files/data-directory.js';
 import { splitWords } from '#services/client/cli/prompt/shell-words.js';
 import type { Relevo } from '#services/client/index.js';
-import type { Cluster, ClusterNode } from '#tools/cluster/index.js';
+import { ClusterProcess, type Cluster, type ClusterNode } from '#tools/cluster/index.js';
 import { Watches } from '../../etcd/watches.js';
 import {
+  afterTest,
   idleCluster,
   ONE_NODE,
   outputOf,
@@ -301,6 +302,49 @@ describe('copied disks', () => {
       expect(inspectDirectory(dataDirectory, 1).identity?.address).toContain(address);
     }
     expect((await (await connect('ada')).get('key'))?.text).toBe('original');
+  });
+
+  test('a copy is refused while its original answers, and both logs say so', async () => {
+    const { cluster, connect } = await ownCluster({});
+    const [bob, client] = [cluster.node('bob'), await connect()];
+    const DATA_DIR = `${bob.dataDirectory}.copy`;
+    await client.put('key', 'before');
+    await copyDisk(cluster, 'bob', DATA_DIR);
+    const settings = { ...bob.process.settings.environment, DATA_DIR, HOST: '127.0.0.2' };
+    const refusal = `two processes run as node ${bob.id} (bob)`;
+
+    // This copy finds the original at its own address.
+    expect(await runService('follower', settings)).toEqual({
+      status: 2,
+      output: expect.stringContaining(refusal) as string,
+    });
+    await until('bob names the copy', () => logOf(bob).includes(refusal));
+
+    // This one finds itself there, so only the other nodes can notice it.
+    const MOVED_TO = bob.address.replace('127.0.0.1', '127.0.0.2');
+    const NODES = cluster.nodes.map((node) => `${node.id}=${node === bob ? MOVED_TO : node.address}`).join();
+    const marks = new Map(cluster.nodes.map((node) => [node, logOf(node).length]));
+    const copy = new ClusterProcess({
+      ...bob.process.settings,
+      environment: { ...settings, NODES, MOVED_TO },
+      logFile: join(cluster.logDirectory, 'copy.log'),
+    });
+    afterTest(() => copy.killNow());
+    await copy.start();
+    for (const node of [cluster.node('ada'), cluster.node('cy')]) {
+      const isLogged = (): boolean =>
+        logOf(node).includes(refusal, marks.get(node)) &&
+        logOf({ ...bob, process: copy }).includes(`is refused by ${node.name}`);
+      await until(`${node.name} refuses the copy`, isLogged);
+    }
+    await cluster.waitUntilReady();
+    await client.put('key', 'after');
+
+    // The refusal ends with the original, so a node can move although it has started too early.
+    await cluster.kill('bob');
+    await until('the copy has caught up', () =>
+      readFileSync(join(DATA_DIR, 'keys.txt'), 'utf8').includes('key = after'),
+    );
   });
 
   test('a node keeps writes that the leader lacks, whether it gets entries or a snapshot', async () => {

@@ -4,7 +4,7 @@
  *
  * Each stream begins with a greeting, in which a node names its cluster, its data directory and its release. No
  * messages are exchanged with a peer whose data directory the replica rejects (`node/members.ts`), or with a peer that
- * is refused because it is not a member (`node/removal.ts`).
+ * is refused because it is not a member (`node/removal.ts`) or is a copy of one (`node/incarnations.ts`).
  *
  * An outgoing stream is called a link. `connect` keeps links to the known peers, usually the members. But a node that
  * was away may not know its leader as a member yet, and must still answer it. So an unknown peer gets a temporary link:
@@ -26,6 +26,8 @@ import {
 } from '#runtime/config/index.js';
 import { StartRefused } from '#runtime/lifecycle/index.js';
 import {
+  describeCopy,
+  dialOwnAddress,
   type PeerPort,
   type PeerFrame,
   type HostNames,
@@ -43,6 +45,7 @@ import {
 } from '#runtime/rpc/transport/connection-watch.js';
 import type { Log } from '#runtime/telemetry/index.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';
+import { Incarnations } from '../../incarnations.js';
 import type { PeerMessage, ReplicaEvent } from '../../ports.js';
 import type { PeerRefusal } from '../../removal.js';
 import type { Replica } from '../../replica.js';
@@ -65,8 +68,8 @@ export interface PeersDependencies {
   /** Resolves the host names of the peers. */
   readonly names: HostNames;
   readonly event: (event: ReplicaEvent) => void;
-  /** Is called when this node was removed from the cluster. The process must then stop. */
-  readonly removed: (error: StartRefused) => void;
+  /** Is called when this node was removed from the cluster, or is a copy. The process must then stop. */
+  readonly fatal: (error: StartRefused) => void;
   readonly log: Log;
 }
 
@@ -89,12 +92,15 @@ export class Peers {
   readonly #incomingPeers = new Set<number>();
   /** The last greeting of each peer, from either stream. It is kept after the streams end. */
   readonly #greetings = new Map<number, PeerGreeting>();
+  /** The processes of each peer. They are created and deleted with the link. */
+  readonly #incarnations = new Map<number, Incarnations>();
   /** The counters of each peer. They are created at their first use, and deleted with the link. */
   readonly #traffic = new Map<number, PeerTraffic>();
 
   readonly #closeIncomingStream: (peer: number) => void;
   readonly #connectionWatch: ConnectionWatch;
   readonly #stopRemovalChecks = startPolling(REMOVAL_CHECK_MS, () => this.#enforceRemovals());
+  #cancelOwnDial = (): void => undefined;
   #isClosed = false;
 
   constructor(
@@ -114,7 +120,7 @@ export class Peers {
 
     const handler: PeerServerHandler = {
       greeting: () => this.#createGreeting(NO_ADDRESSEE),
-      refusal: (greeting) => replica.peerPolicy.checkGreeting(nodeId(greeting.nodeId), greeting),
+      refusal: (greeting) => this.#checkCaller(greeting),
       opened: (greeting) => this.#onIncomingOpened(greeting),
       messages: (from, messages, bytes) => this.#receive(nodeId(from), messages, bytes),
       receiving: (from) => event({ type: 'peer-receiving', peer: nodeId(from) }),
@@ -140,10 +146,22 @@ export class Peers {
       if (wanted.has(id)) continue;
       link.close();
       this.#links.delete(id);
+      this.#incarnations.delete(id);
       this.#traffic.delete(id);
     }
 
     for (const id of wanted) if (!this.#links.has(id)) this.#links.set(id, this.#openLink(id));
+  }
+
+  /** Stops this node if its original answers at its address. Call it once, when the node listens. Nothing waits for it. */
+  checkOwnAddress(): void {
+    const own = parseNodeAddress(this.#ownAddress);
+    if (own === null) return;
+    const address = endpointText(own.host, own.peerPort);
+    const greeting = this.#createGreeting(this.#config.nodeId);
+    this.#cancelOwnDial = dialOwnAddress(address, greeting, this.#dependencies, () =>
+      this.#dependencies.fatal(new StartRefused(describeCopy(greeting))),
+    );
   }
 
   /** Returns false if the message was certainly not sent. */
@@ -185,6 +203,7 @@ export class Peers {
 
   close(): void {
     this.#isClosed = true;
+    this.#cancelOwnDial();
     this.#stopRemovalChecks();
     this.#connectionWatch.close();
     for (const link of this.#links.values()) link.close();
@@ -203,7 +222,7 @@ export class Peers {
     const { removal } = this.#replica.peerPolicy;
     if (removal === null) return;
     this.#stopRemovalChecks();
-    this.#dependencies.removed(new StartRefused(`this node was removed. ${removal}`));
+    this.#dependencies.fatal(new StartRefused(`this node was removed. ${removal}`));
   }
 
   #addressesOf(peer: number): Omit<NodeAddress, 'id'>[] {
@@ -242,12 +261,23 @@ export class Peers {
     return name || `the node at ${this.#replica.addressesOf(nodeId(node)).join(' or ')}`;
   }
 
+  #checkCaller(greeting: PeerGreeting): PeerRefusal | null {
+    const peer = greeting.nodeId;
+    // This is no removal: the caller is accepted as soon as the other process stops answering.
+    if (this.#links.get(peer)?.connected && this.#incarnations.get(peer)?.isCopy(greeting))
+      return { message: describeCopy(this.#greetings.get(peer) ?? greeting), isRemoval: false };
+    return this.#replica.peerPolicy.checkGreeting(nodeId(peer), greeting);
+  }
+
   #onIncomingOpened(greeting: PeerGreeting): void {
     const peer = greeting.nodeId;
     this.#incomingPeers.add(peer);
     this.trafficOf(peer).cancelTiming();
     this.#receiveGreeting(greeting);
-    this.#links.get(peer)?.reconnectNow();
+    const link = this.#links.get(peer);
+    if (link?.connected && this.#incarnations.get(peer)?.onCall(greeting))
+      link.redial('a new process has called with its identity');
+    else link?.reconnectNow();
   }
 
   #onIncomingClosed(peer: number): void {
@@ -268,9 +298,14 @@ export class Peers {
 
   #openLink(peer: number): PeerLink {
     const { identity, names } = this.#dependencies;
+    const incarnations = new Incarnations();
+    this.#incarnations.set(peer, incarnations);
     let wasLost = false;
     const events: PeerLinkEvents = {
-      connected: (greeting) => this.#onLinkConnected(peer, greeting, wasLost),
+      connected: (greeting) => {
+        incarnations.onAnswer(greeting);
+        this.#onLinkConnected(peer, greeting, wasLost);
+      },
       sent: (bytes) => (this.trafficOf(peer).sentBytes += bytes),
       lost: (loss) => {
         wasLost = true;

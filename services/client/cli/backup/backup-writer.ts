@@ -22,11 +22,17 @@ export class BackupStream implements BackupOutput {
   readonly #stdout: Output;
   #isEmpty = true;
 
-  /** Throws a UsageError for a terminal, which changes the ends of lines and mixes in standard error. */
+  /** Throws a UsageError for a terminal, which changes the ends of lines, and for a pipe that may change bytes. */
   constructor(stdout: Output) {
     if (stdout.isTerminal) {
       throw new UsageError(
         'standard output is a terminal, which would damage the backup; name a file, or redirect the output. With ssh, use ssh -T',
+      );
+    }
+    // Otherwise nobody would notice the damage before a restore.
+    if (stdout.needsAscii === true) {
+      throw new UsageError(
+        'standard output is a pipe, and PowerShell would damage the backup there, also with >; name a file instead of -',
       );
     }
     this.#stdout = stdout;

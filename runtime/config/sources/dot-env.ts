@@ -117,7 +117,11 @@ export function readDotEnv(
   // Another encoding does no harm in a comment, or in a value of an application.
   for (const [name, value] of Object.entries(values)) {
     if (isForRelevo(name) && value.includes(INVALID_BYTE))
-      problems.push({ name, given: `in ${file}`, expected: 'this is not UTF-8; save the file as UTF-8' });
+      problems.push({
+        name,
+        given: `in ${file}`,
+        expected: 'this is not UTF-8; save the file as UTF-8',
+      });
   }
   // The first loop misses the name __proto__, because it never becomes a key of the parsed object.
   if (strictness === 'ours' && PROTO_LINE.test(text)) {

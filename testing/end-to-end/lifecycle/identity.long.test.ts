@@ -322,7 +322,9 @@ describe('copied disks', () => {
 
     // This one finds itself there, so only the other nodes can notice it.
     const MOVED_TO = bob.address.replace('127.0.0.1', '127.0.0.2');
-    const NODES = cluster.nodes.map((node) => `${node.id}=${node === bob ? MOVED_TO : node.address}`).join();
+    const NODES = cluster.nodes
+      .map((node) => `${node.id}=${node === bob ? MOVED_TO : node.address}`)
+      .join();
     const marks = new Map(cluster.nodes.map((node) => [node, logOf(node).length]));
     const copy = new ClusterProcess({
       ...bob.process.settings,

@@ -153,7 +153,7 @@ export class Peers {
     for (const id of wanted) if (!this.#links.has(id)) this.#links.set(id, this.#openLink(id));
   }
 
-  /** Stops this node if its original answers at its address. Call it once, when the node listens. Nothing waits for it. */
+  /** Stops this node if its original answers at its address. Call it once, when the node listens. */
   checkOwnAddress(): void {
     const own = parseNodeAddress(this.#ownAddress);
     if (own === null) return;

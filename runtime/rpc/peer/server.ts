@@ -26,6 +26,8 @@ export interface PeerServerHandler {
   greeting(): PeerGreeting;
   /** Returns null to accept the peer, else the reason. With `isRemoval`, the peer gets the status NO_MEMBER. */
   refusal(greeting: PeerGreeting): { readonly message: string; readonly isRemoval: boolean } | null;
+  /** False while another process may have taken over this node's data directory. Default: true. */
+  ownsDirectory?(): boolean;
   opened(greeting: PeerGreeting): void;
   /** Receives messages in the order in which the peer sent them. Their bytes are views of one batch of `batchBytes`. */
   messages(peerId: number, messages: PeerFrame[], batchBytes: number): void;
@@ -146,14 +148,17 @@ function acceptGreeting(
   return nodeId;
 }
 
-/** A node that starts dials its own address (`own-address.ts`). Usually it reaches itself. */
+/**
+ * A node that starts dials its own address (`own-address.ts`). Usually it reaches itself.
+ * A process that wakes from a pause must not stop its successor in the same directory.
+ */
 function answerOwnIdentity(
   service: Service,
   stream: PeerStream,
   theirs: PeerGreeting,
   ours: PeerGreeting,
 ): null {
-  if (theirs.incarnation !== ours.incarnation)
+  if (theirs.incarnation !== ours.incarnation && service.handler.ownsDirectory?.() !== false)
     return refuse(service, stream, OWN_COPY, describeCopy(ours));
   stream.end();
   return null;

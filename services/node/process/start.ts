@@ -297,6 +297,7 @@ async function assembleNode(
   const peers: Peers = new Peers(servers.peers, { ...config, incarnation }, replica, {
     identity: tls.peerClient,
     names: addressCache,
+    claim: lock,
     event: handle,
     fatal: options.fatal,
     log,

@@ -24,7 +24,7 @@ import {
   type NodeAddress,
   type NodeConfig,
 } from '#runtime/config/index.js';
-import { StartRefused } from '#runtime/lifecycle/index.js';
+import { StartRefused, type DirectoryClaim } from '#runtime/lifecycle/index.js';
 import {
   describeCopy,
   dialOwnAddress,
@@ -67,6 +67,8 @@ export interface PeersDependencies {
   readonly identity: TlsIdentity | null;
   /** Resolves the host names of the peers. */
   readonly names: HostNames;
+  /** This process's time-limited lock on the data directory. */
+  readonly claim: DirectoryClaim;
   readonly event: (event: ReplicaEvent) => void;
   /** Is called when this node was removed from the cluster, or is a copy. The process must then stop. */
   readonly fatal: (error: StartRefused) => void;
@@ -121,6 +123,7 @@ export class Peers {
     const handler: PeerServerHandler = {
       greeting: () => this.#createGreeting(NO_ADDRESSEE),
       refusal: (greeting) => this.#checkCaller(greeting),
+      ownsDirectory: () => dependencies.claim.isValid(),
       opened: (greeting) => this.#onIncomingOpened(greeting),
       messages: (from, messages, bytes) => this.#receive(nodeId(from), messages, bytes),
       receiving: (from) => event({ type: 'peer-receiving', peer: nodeId(from) }),

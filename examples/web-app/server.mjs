@@ -19,12 +19,7 @@ const sessions = relevo.namespace('sessions/');
 const hits = relevo.namespace('hits/');
 
 class SessionStore extends session.Store {
-  get = callbackify(async (id) => {
-    const pair = await sessions.get(id);
-    // An expired key is readable until its deletion, and `set` would then renew the session.
-    const hasExpired = pair?.expiresAt && pair.expiresAt <= new Date();
-    return hasExpired ? undefined : pair?.json();
-  });
+  get = callbackify(async (id) => (await sessions.get(id))?.json());
   set = callbackify((id, data) => sessions.putJson(id, data, { ttl: SESSION_SECONDS }));
   // This does not bring back a session that another request has just destroyed.
   touch = callbackify((id, _data) => sessions.expire(id, SESSION_SECONDS));

@@ -21,6 +21,7 @@ import {
   needsLeader,
   startOf,
   unitsOf,
+  type KeyRange,
   type Operation,
   type OperationResult,
   type Query,
@@ -580,8 +581,7 @@ export class ReadHandler {
   #waitForDueKeys(read: WaitingRead, { store, duties }: AnswerContext, now: number): boolean {
     const { operation, linearizable, leaderTimeMs = 0 } = read;
     if (leaderTimeMs < store.earliestDeadlineMs || !linearizable) return false;
-    if (operation.kind !== 'range' && operation.kind !== 'txn') return false;
-    const keys = store.findDueKeys(listKeyRanges(operation), leaderTimeMs);
+    const keys = store.findDueKeys(listKeysRead(operation), leaderTimeMs);
     if (keys === null) return false;
 
     if (duties === null) this.dueKeys.add(keys);
@@ -738,6 +738,12 @@ function isRead(operation: AnyOperation | Refused): operation is WaitingRead['op
   if (operation.kind === 'refused') return false;
   const { kind } = operation;
   return kind === 'range' || kind === 'txn' || kind === 'save-snapshot' || isQuery(operation);
+}
+
+/** A watch shows the log, in which a due key still exists. */
+function listKeysRead(operation: WaitingRead['operation']): KeyRange[] {
+  if (operation.kind === 'save-snapshot') return [{ key: '\0', end: '\0' }];
+  return operation.kind === 'range' || operation.kind === 'txn' ? listKeyRanges(operation) : [];
 }
 
 function isWatch(read: WaitingRead): read is WatchRead {

@@ -403,7 +403,12 @@ describe('near the quota', () => {
     const { err } = await relevo(...line.split(' '));
     expect(err).toContain('the history no longer has');
     const resume = `${/undo --resume .*/.exec(err)?.[0]} --yes --batch 10`;
-    await outputOf(relevo(...resume.split(' ')));
+    const { out } = await relevo(...resume.split(' '));
+    // The history cannot tell what became of the four transactions that were in flight.
+    const { count } = await client.range({ prefix: 'app/' }, { countOnly: true });
+    expect(count).toBeGreaterThanOrEqual(keys - 4);
+    expect(out.includes('unknown outcome')).toBe(count < keys);
+    await outputOf(relevo(...resume.split(' '), '--all', '--overwrite'));
     const { pairs } = await client.range({ prefix: 'app/' });
     expect(pairs.filter(({ key, value }) => value.equals(valueOf(String(key))))).toHaveLength(keys);
   });

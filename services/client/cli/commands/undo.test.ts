@@ -1,58 +1,22 @@
 /** `undo`, `import` and the question of `del`, on a node in memory. Its first write has revision 2. */
-import { copyFileSync, existsSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { jest } from '@jest/globals';
 import { RequestKind } from '#core/envelope/frames.js';
-import { unknownNodeState } from '#runtime/rpc/admin/admin.js';
 import { WINDOWS_ENCODINGS } from '#runtime/text/testing/encodings.js';
-import type { RelevoClient } from '../../index.js';
-import { splitWords } from '../prompt/shell-words.js';
-import { TestWorld } from '../testing/test-world.js';
-import { withSteppedClock } from '../testing/stepped-clock.js';
+import {
+  answer,
+  client,
+  report,
+  run,
+  runOffered,
+  state,
+  useNewWorld,
+  world,
+  write,
+} from '../testing/undo-world.js';
 import { BYTE_STEP } from '#testing/jest/size.js';
 
-let world: TestWorld;
-let client: RelevoClient;
-
-beforeEach(async () => {
-  world = new TestWorld();
-  client = await world.connect(['memory'], {});
-});
-
-afterEach(() => world.close());
-
-const run = (line: string) => world.run(...splitWords(line));
-/** Runs the last command that the text offers. */
-const runOffered = (text: string) => run(`${text.split(': relevo ').at(-1) ?? ''} --yes`);
-
-/** Writes pairs such as `a=1 b=2` in one revision. */
-const write = (pairs: string) =>
-  client.txn({
-    success: pairs.split(' ').map((pair) => {
-      const [key = '', value = ''] = pair.split('=');
-      return { kind: 'put', key, value };
-    }),
-  });
-
-async function state(): Promise<string> {
-  const { pairs } = await client.range({ all: true });
-  return pairs.map(({ key, value }) => `${String(key)}=${String(value)}`).join(' ');
-}
-
-function report(fields: Partial<ReturnType<typeof unknownNodeState>>): void {
-  const state = { ...unknownNodeState(1, 'ada'), revision: world.node.revision, ...fields };
-  const node = { state, connected: true, silentMs: 0, reads: 0, writes: 0, address: '' };
-  world.cluster = { clusterId: 'memory', servedBy: 'proxy', queued: 0, nodes: [node] };
-}
-
-const planOf = ({ err }: { err: string }): string =>
-  splitWords(err.split(': relevo ').at(-1) ?? '')[2] ?? '';
-
-function answer(text: string, meanwhile?: () => unknown): void {
-  world.ask = async () => {
-    await meanwhile?.();
-    return text;
-  };
-}
+useNewWorld();
 
 test.each([
   [919, false],
@@ -393,78 +357,6 @@ test('the menu of a new key does not speak of going back to an empty store', asy
   );
 });
 
-test('nothing is written if the plan cannot be saved', async () => {
-  await write('a=1');
-  writeFileSync(world.planDirectory, '');
-  expect([(await run('undo --rev 2 --yes')).exit, await state()]).toEqual([8, 'a=1']);
-});
-
-test('a resume keeps what others have written or deleted since', async () => {
-  await write('a=1 b=1 c=1');
-  await client.delete({ all: true });
-  answer('y', () => write('b=new c=new'));
-  const { err } = await run('undo --rev 3 --batch 1');
-  world.ask = undefined;
-  for (const key of ['a', 'c']) await client.delete(key);
-  expect((await run('undo --dry-run')).err).toContain('is not finished');
-  expect([(await runOffered(err)).exit, await state()]).toEqual([1, 'b=new c=1']);
-  expect((await run('undo --dry-run')).err).not.toContain('is not finished');
-});
-
-test.each([
-  ['unfinished', false],
-  ['finished', true],
-])(
-  'the rollback of a plan that is %s keeps the same writes of another client',
-  async (_, resumes) => {
-    await write('c=1');
-    world.input = Buffer.from('a = 1\nb = 1\n# end');
-    answer('y', () => Promise.all([write('b=1'), client.delete('c')]));
-    const imported = await run('import - --all --prune --batch 2');
-    if (resumes) await runOffered(imported.err);
-    const { exit } = await world.run('undo', '--rollback', planOf(imported), '--yes');
-    expect([exit, await state()]).toEqual([1, 'b=1']);
-  },
-);
-
-test('a rollback takes back unacknowledged writes, but no key that was never sent', async () => {
-  await write('a=1 b=1 c=1 d=1 e=1 f=1');
-  await client.delete({ all: true });
-  answer('y', () => (world.node.mute = true));
-  const plan = planOf(await withSteppedClock(() => run('undo --rev 3 --batch 1 --timeout 1s')));
-  world.node.mute = false;
-  await write('f=1');
-  await world.run('undo', '--rollback', plan, '--yes');
-  expect(await state()).toBe('f=1');
-});
-
-describe('an unfinished plan', () => {
-  let plan: string;
-
-  beforeEach(async () => {
-    await write('a=1 b=1 c=1');
-    await client.delete({ all: true });
-    answer('y', () => write('c=new'));
-    plan = planOf(await run('undo --rev 3 --batch 1'));
-    await client.delete('c');
-  });
-
-  test('can be resumed and taken back from a copy', async () => {
-    copyFileSync(plan, `${plan}.copy`);
-    const { err } = await world.run('undo', '--resume', `${plan}.copy`, '--yes');
-    expect(await state()).toBe('a=1 b=1 c=1');
-    await runOffered(err);
-    expect(await state()).toBe('');
-  });
-
-  test('is no longer offered after a part of its rollback', async () => {
-    answer('y', () => write('b=new'));
-    await world.run('undo', '--rollback', plan, '--batch', '1');
-    expect((await run('undo --dry-run')).err).not.toContain(plan);
-    expect((await world.run('undo', '--resume', plan)).err).toContain('was taken back');
-  });
-});
-
 test.each([
   ['undo a --since 9', 'revision 9 does not exist yet. To choose'],
   ["undo --resume ''", 'plan is empty'],
@@ -485,27 +377,6 @@ test('a very long key is shortened in the choices and the preview', async () => 
   expect((out + err).length).toBeLessThan(5_000);
 });
 
-test('a plan is refused if it is cut short, or of another cluster', async () => {
-  await write('a=1 b=1');
-  report({ origin: 1 });
-  const undone = await run('undo --rev 2 --yes');
-  report({ origin: 2 });
-  expect((await runOffered(undone.err)).err).toContain('it is for the cluster memory/1');
-  report({ origin: 1 });
-  writeFileSync(planOf(undone), readFileSync(planOf(undone), 'utf8').replace(/.*\n$/, ''));
-  expect((await runOffered(undone.err)).err).toContain('incomplete');
-  expect(await state()).toBe('');
-});
-
-test('an old plan is removed only if it is finished', async () => {
-  await write('a=1 b=1 c=1');
-  answer('y', () => write('b=2'));
-  const plans = [await run('undo a --rev 2 --yes'), await run('undo b --rev 2')].map(planOf);
-  for (const plan of plans) utimesSync(plan, 1, 1);
-  await run('undo c --rev 2 --yes');
-  expect(plans.map((plan) => existsSync(plan))).toEqual([false, true]);
-});
-
 test('an undo that would fill the store is refused, and deletions make room first', async () => {
   await write('a=1');
   await client.delete('a');
@@ -514,18 +385,6 @@ test('an undo that would fill the store is refused, and deletions make room firs
   expect((await run('undo --rev 3 --yes')).err).toContain('only 100 of the quota are free');
   await run('undo --all --since 3 --yes');
   expect([await state(), (await client.get('a'))?.modRevision]).toEqual(['a=1', 6]);
-});
-
-test('the printed command continues an undo whose answers were lost', async () => {
-  const pairs = 'a=1 b=1 c=1 d=1 e=1 f=1';
-  await write(pairs);
-  await client.delete({ all: true });
-  answer('y', () => (world.node.mute = true));
-  const { exit, err } = await withSteppedClock(() => run('undo --rev 3 --batch 1 --timeout 1s'));
-  expect([exit, await state()]).toEqual([4, 'a=1 b=1 c=1 d=1']);
-  world.node.mute = false;
-  expect(await runOffered(err)).toMatchObject({ exit: 0 });
-  expect(await state()).toBe(pairs);
 });
 
 test('large values take several transactions, which one command undoes', async () => {

@@ -6,11 +6,12 @@ import { ExitCode, PreconditionFailed, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { FIRST_REVISION, parseMoment, type Moment } from '../moment.js';
 import { askForChoice, offerChoices, toArguments } from '../undo/choices.js';
+import { planContinuation } from '../undo/continuation.js';
 import { planUndo, type Mistake, type MistakeOptions } from '../undo/mistake.js';
-import { blockedKeys, planSteps } from '../undo/plan.js';
+import { blockedKeys } from '../undo/plan.js';
 import { addPlanOptions, readCluster, runPlan, type PlanOptions } from '../undo/run-plan.js';
 import { SavedPlan } from '../undo/saved-plan.js';
-import { ALL_KEYS, parseScope, type Scope, type ScopeOptions } from '../undo/scope.js';
+import { ALL_KEYS, isInScope, parseScope, type Scope, type ScopeOptions } from '../undo/scope.js';
 import { formatHistory, formatUndo } from '../undo/undo-command.js';
 
 const EXAMPLES = `
@@ -43,7 +44,7 @@ export const undo: Command<[string?], UndoOptions> = {
   completes: 'key',
   failsFast: true,
   options(parser) {
-    const selectors = ['prefix', 'all', 'rev', 'since', 'deletions', 'overwrite', 'archive'];
+    const selectors = ['rev', 'since', 'deletions', 'archive'];
     parser
       .option('--prefix <prefix>', 'the keys that start with this text')
       .option('--all', 'all keys')
@@ -54,7 +55,7 @@ export const undo: Command<[string?], UndoOptions> = {
         parseStart,
       )
       .option('--deletions', 'with --since: only bring back deleted keys')
-      .option('--overwrite', 'with --rev or --deletions: do not keep later changes')
+      .option('--overwrite', 'with --rev, --deletions or a plan: do not keep later changes')
       .option('--archive <location>', 'read the past from this archive, not from the cluster')
       .addOption(
         new Option('--resume <plan>', 'finish an interrupted undo or import').conflicts(selectors),
@@ -73,8 +74,13 @@ export const undo: Command<[string?], UndoOptions> = {
     if (path === '' || options.archive === '')
       throw new UsageError(`the name of the ${path === '' ? 'plan' : 'archive'} is empty`);
     if (path !== undefined) {
-      if (scope !== null) throw new UsageError('a plan names its own keys; leave out the key');
-      return runSaved(invocation, new SavedPlan(path), options);
+      if (scope !== null && !options.overwrite)
+        throw new UsageError(
+          'a plan names its own keys; select some of them only with --overwrite',
+        );
+      if (scope === null && options.overwrite)
+        throw new UsageError('with a plan, --overwrite needs a key, --prefix PREFIX or --all');
+      return runSaved(invocation, new SavedPlan(path), scope ?? ALL_KEYS, options);
     }
     const mistake = parseMistake(options, scope);
     for (const saved of SavedPlan.list(invocation.cli.planDirectory)) {
@@ -176,16 +182,31 @@ async function undoMistake(
 async function runSaved(
   invocation: Invocation,
   saved: SavedPlan,
+  scope: Scope,
   options: UndoOptions,
 ): Promise<ExitCode> {
   // This reports an unreachable cluster, which `readCluster` does not.
   await invocation.client();
-  const steps = await saved.read((await readCluster(invocation)).clusterId);
-  if (options.resume === undefined) {
-    const rollback = await planSteps(invocation, saved.reversed(steps));
-    return runPlan(invocation, rollback, options, { rollsBack: saved });
+  const { header, steps } = await saved.read((await readCluster(invocation)).clusterId);
+  const content = { header, steps: steps.filter(({ key }) => isInScope(scope, key)) };
+  const direction = options.resume === undefined ? 'rollback' : 'resume';
+  const overwrite = options.overwrite === true;
+  let plan = await planContinuation(invocation, saved, content, direction, overwrite);
+  // This is a new plan, so that its own rollback has the values that it overwrites. A wrong key finishes no plan.
+  if (overwrite && (direction === 'resume' || plan.edits.length === 0))
+    return runPlan(invocation, plan, options);
+  if (direction === 'resume' && saved.isFinished) {
+    invocation.print.note('This plan is already finished, or was taken back.');
+    plan = { ...plan, edits: [], leased: [] };
   }
-  if (saved.isFinished) invocation.print.note('This plan is already finished, or was taken back.');
-  const rest = await planSteps(invocation, saved.remaining(steps));
-  return runPlan(invocation, rest, options, { resumes: saved });
+  const earlier = direction === 'resume' ? { resumes: saved } : { rollsBack: saved };
+  const [kept] = plan.conflicts;
+  const exit = await runPlan(invocation, plan, options, earlier);
+  if (kept !== undefined) {
+    const words = [`--${direction}`, saved.path, '--overwrite'];
+    invocation.print.note(
+      `To write a kept key too: ${formatUndo(invocation, words, { key: kept })}`,
+    );
+  }
+  return exit;
 }

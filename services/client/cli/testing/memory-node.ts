@@ -6,6 +6,7 @@ import { asAdmitted } from '#core/admission/admission.js';
 import { METHODS, type MethodName } from '#core/api/methods.js';
 import {
   emptyReply,
+  emptyRequest,
   failure,
   Outcome,
   RequestKind,
@@ -16,7 +17,7 @@ import {
 import { encode } from '#core/protobuf/index.js';
 import { nodeId, term } from '#core/raft/index.js';
 import { Storage, type DiskCompletion } from '#core/storage/index.js';
-import { PutResponse } from '#proto/generated/messages.js';
+import { CompactionRequest, PutResponse } from '#proto/generated/messages.js';
 import { SimulatedDisk } from '#simulator/cluster/disk/disk.js';
 import { Random } from '#simulator/cluster/random.js';
 import { Replica, type ReplicaConfig, type ReplicaEvent } from '#services/node/replica.js';
@@ -146,6 +147,16 @@ export class MemoryNode implements Transport {
   /** Answers the next request of this method with an error, and does not carry it out. */
   failNext(method: MethodName, outcome: keyof typeof Outcome, code: ErrorCode): void {
     this.#failures.push({ method: METHODS[method].number, outcome: Outcome[outcome], code });
+  }
+
+  /** Discards the history before the newest revision. */
+  compact(): void {
+    const request = {
+      ...emptyRequest(1, RequestKind.write),
+      method: METHODS.Compact.number,
+      payload: encode(CompactionRequest, { revision: this.revision }),
+    };
+    this.#handle({ type: 'requests', connection: NO_CONNECTION, requests: asAdmitted([request]) });
   }
 
   dial(_endpoint: string, events: LinkEvents): Link {

@@ -30,8 +30,6 @@ export interface Step {
   readonly key: Buffer;
   readonly expected: Entry | null;
   readonly target: Entry | null;
-  /** If present, the key must also have this revision, or 0 if it does not exist. */
-  readonly modRevision?: number;
 }
 
 export interface Plan {
@@ -43,6 +41,8 @@ export interface Plan {
   readonly conflicts: readonly Buffer[];
   /** True if the source may lack a part of the mistake. */
   readonly isPartial?: boolean;
+  /** True if a conflict may come from an earlier transaction whose outcome is unknown. */
+  readonly hasUnknownOutcome?: boolean;
 }
 
 export const hasLease = (entry: Entry | null): boolean => (entry?.lease ?? 0) !== 0;
@@ -73,9 +73,8 @@ export async function planSteps(
   steps: readonly Step[],
   overwrite = false,
 ): Promise<Plan> {
-  return toPlan(await withCurrent(invocation, steps), ({ current, expected, modRevision }) => {
+  return toPlan(await withCurrent(invocation, steps), ({ current, expected }) => {
     if (overwrite) return true;
-    if (modRevision !== undefined && modRevision !== (current?.modRevision ?? 0)) return false;
     // The end of a lease is not a later change that somebody wants to keep.
     return isSame(current, hasLease(expected) ? null : expected);
   });
@@ -94,7 +93,7 @@ export async function stepsBack(before: SortedEntries, after: SortedEntries): Pr
   return steps;
 }
 
-function toPlan<Item extends Edit>(
+export function toPlan<Item extends Edit>(
   items: readonly Item[],
   isAsExpected: (item: Item) => boolean = () => true,
 ): Plan {
@@ -110,36 +109,49 @@ function toPlan<Item extends Edit>(
   return { edits, leased, conflicts };
 }
 
-function isSame(a: Entry | null, b: Entry | null): boolean {
+export function isSame(a: Entry | null, b: Entry | null): boolean {
   if (a === null || b === null) return a === b;
   return a.value.equals(b.value) && (a.lease ?? 0) === (b.lease ?? 0);
 }
 
 /** Adds the current pair to each of the sorted items. */
-async function withCurrent<Item extends Keyed>(
+export async function withCurrent<Item extends Keyed>(
   invocation: Invocation,
   items: readonly Item[],
 ): Promise<(Item & Pick<Edit, 'current'>)[]> {
-  const first = items[0];
-  const last = items.at(-1);
-  if (first === undefined || last === undefined) return [];
-  const pairs =
-    first === last
-      ? readScope(invocation, { key: first.key })
-      : readPairs(invocation, { key: first.key, end: keyAfter(last.key) });
-  const joined = [];
-  try {
-    for await (const [, current, item] of mergeJoin(pairs, items)) {
+  const parts = await readPermitted(items, async (keys, part) => {
+    const pairs = 'end' in keys ? readPairs(invocation, keys) : readScope(invocation, keys);
+    const joined = [];
+    for await (const [, current, item] of mergeJoin(pairs, part)) {
       if (item !== null) joined.push({ ...item, current });
     }
     return joined;
+  });
+  return parts.flat();
+}
+
+type KeySpan = Keyed | (Keyed & { readonly end: Uint8Array });
+
+/**
+ * Calls `read` with the range of the sorted items. A user may have the right to read these keys, but not those between
+ * them. So a range that is denied is halved. Returns the result of each range.
+ */
+export async function readPermitted<Item extends Keyed, Result>(
+  items: readonly Item[],
+  read: (keys: KeySpan, items: readonly Item[]) => Promise<Result>,
+): Promise<Result[]> {
+  const first = items[0];
+  const last = items.at(-1);
+  if (first === undefined || last === undefined) return [];
+  const { key } = first;
+  try {
+    return [await read(first === last ? { key } : { key, end: keyAfter(last.key) }, items)];
   } catch (error) {
     if (!hasCode(error, 'permission-denied') || items.length === 1) throw error;
   }
-  // A user may have the right to read these keys, but not those between them.
   const half = Math.floor(items.length / 2);
-  const lower = await withCurrent(invocation, items.slice(0, half));
-  return [...lower, ...(await withCurrent(invocation, items.slice(half)))];
+  const lower = await readPermitted(items.slice(0, half), read);
+  return [...lower, ...(await readPermitted(items.slice(half), read))];
 }
 
 type Keyed = Pick<Entry, 'key'>;

@@ -18,7 +18,7 @@ export const formatKey = (key: Buffer): string =>
 
 /** Yields a line for every key that loses a value. The other lists are shortened, unless `listsAll` is set. */
 export function* describePlan(
-  { edits, leased, conflicts }: Plan,
+  { edits, leased, conflicts, hasUnknownOutcome }: Plan,
   listsAll: boolean,
 ): Generator<string> {
   function* list<Item>(
@@ -38,7 +38,8 @@ export function* describePlan(
   yield* list('Leave alone, because of a lease or a time to live', leased, ({ key }) =>
     formatKey(key),
   );
-  yield* list('Keep, because of a later change', conflicts, formatKey);
+  const doubt = hasUnknownOutcome ? ' or an unknown outcome' : '';
+  yield* list(`Keep, because of a later change${doubt}`, conflicts, formatKey);
 }
 
 /** Returns the numbers of keys, with their names in the JSON output. */

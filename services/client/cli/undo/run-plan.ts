@@ -8,7 +8,7 @@ import { adviseOnLeases } from './leased-keys.js';
 import { blockedKeys, type Plan } from './plan.js';
 import { formatKeyCount, countPlan, describePlan, formatKey, summarizePlan } from './preview.js';
 import { orderForQuota } from './quota.js';
-import { SavedPlan } from './saved-plan.js';
+import { SavedPlan, type PlanOrigin } from './saved-plan.js';
 import {
   BATCH_KEYS,
   splitIntoBatches,
@@ -86,10 +86,8 @@ export async function runPlan(
   const advice = adviseOnLeases(invocation, blockedKeys(plan));
   for (const line of advice) print.note(line);
   if (advice.length > 0) print.note('Then repeat this command.');
-  const { clusterId, node, overEtcd } = await readCluster(
-    invocation,
-    await readRevision(invocation, plan),
-  );
+  const revision = await readRevision(invocation, plan);
+  const { clusterId, node, overEtcd } = await readCluster(invocation, revision);
   const groups = orderForQuota(plan.edits, ignoreQuota ? undefined : node, overEtcd);
   const batches = groups.flatMap((edits) => splitIntoBatches(edits, batch));
   if (batches.length === 0) show(invocation, 'Nothing to write.');
@@ -101,7 +99,7 @@ export async function runPlan(
   }
   await invocation.cli.stdout.flush?.();
   if (batches.length > 0 && !dryRun)
-    return writePlan(invocation, plan, batches, clusterId, earlier);
+    return writePlan(invocation, plan, batches, { clusterId, revision }, earlier);
   if (!dryRun) (earlier.resumes ?? earlier.rollsBack)?.finish();
   if (print.isJson) print.json({ ...countPlan(plan), written: 0 });
   return exitCodeForPlan(plan);
@@ -124,18 +122,26 @@ async function writePlan(
   invocation: Invocation,
   plan: Plan,
   batches: readonly Batch[],
-  clusterId: string | null,
+  origin: PlanOrigin,
   { resumes, rollsBack }: EarlierPlans,
 ): Promise<ExitCode> {
-  const { print } = invocation;
-  const saved = resumes ?? SavedPlan.save(invocation.cli.planDirectory, clusterId, plan.edits);
+  const { print, signal } = invocation;
+  const saved =
+    resumes ??
+    SavedPlan.save(
+      invocation.cli.planDirectory,
+      { ...origin, rollsBack: rollsBack?.name },
+      plan.edits,
+    );
   const resume = formatUndo(invocation, ['--resume', saved.path]);
   if (batches.length > 1) print.note(`After an interruption, continue with: ${resume}`);
+  const noteWait = (): void => print.note('Waiting for the transactions in flight.');
+  signal.addEventListener('abort', noteWait);
   const result = await writeBatches(invocation, batches, (event, edits) => {
     saved.record(event, edits);
     // Even if this rollback is interrupted, `undo` must no longer advise to continue the plan that it takes back.
-    if (event === 'written') rollsBack?.finish();
-  });
+    if (event.kind === 'written') rollsBack?.finish();
+  }).finally(() => signal.removeEventListener('abort', noteWait));
   const { written, revisions, errors } = result;
   const isComplete = written === plan.edits.length;
   // If a new plan wrote nothing for lack of permission, a resume would not help.
@@ -157,7 +163,7 @@ async function writePlan(
 /** The usual advice after an error does not fit: some keys may be written, and a repeat needs no request id. */
 function reportIncomplete(
   { print, signal }: Invocation,
-  { written, skipped, errors }: WriteResult,
+  { written, skipped, errors, journalError }: WriteResult,
   planned: number,
   resume: string,
 ): ExitCode {
@@ -168,12 +174,14 @@ function reportIncomplete(
   }
   const error = errors.find(({ outcome }) => outcome === 'unknown') ?? errors[0];
   // Advice on a retry concerns one transaction, and not the whole plan.
-  const text = error?.outcome === 'refused' ? error.message : error?.reason;
-  if (text !== undefined && !signal.aborted) print.note(`relevo: ${text}`);
+  const text =
+    error?.outcome === 'refused' ? error.message : (error?.reason ?? journalError?.message);
+  if (text !== undefined) print.note(`relevo: ${text}`);
   const bound = error?.outcome === 'unknown' ? 'at least ' : '';
   print.note(`Wrote ${bound}${written} of ${formatKeyCount(planned)}. Continue with: ${resume}`);
-  if (signal.aborted) return ExitCode.interrupted;
-  const exit = exitCodeForError(error) ?? ExitCode.negative;
+  // An outage aborts the signal too, and then the error says more.
+  if (signal.aborted && error === undefined) return ExitCode.interrupted;
+  const exit = exitCodeForError(error ?? journalError) ?? ExitCode.negative;
   // The code `unavailable` promises that nothing was changed.
   return exit === ExitCode.unavailable && written > 0 ? ExitCode.unknown : exit;
 }

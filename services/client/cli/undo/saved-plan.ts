@@ -3,47 +3,70 @@
  * back and the values that it replaces. So both sets of values are saved before the first write.
  *
  * `NAME.jsonl` has a header, and a line for each key: `[key, value before, value after, revision before]`. Bytes are
- * base64, and null is a missing key. `NAME.jsonl.progress` has a line `EVENT "key"` for each `WriteEvent`, and
- * becomes `NAME.jsonl.done` when the plan is finished. A copy of a plan may have neither file.
+ * base64, and null is a missing key. `NAME.jsonl.progress` is its journal (../../plans/journal.ts), and becomes
+ * `NAME.jsonl.done` when the plan is finished. A copy of a plan may have neither file.
  */
 import { createHash, randomBytes } from 'node:crypto';
 import {
   appendFileSync,
+  closeSync,
   createReadStream,
   existsSync,
+  fdatasyncSync,
   mkdirSync,
+  openSync,
   readdirSync,
   readFileSync,
   renameSync,
   rmSync,
   statSync,
-  truncateSync,
   utimesSync,
+  writeFileSync,
 } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
 import { AtomicFile, writeAtomically, WriteFailed } from '#runtime/lifecycle/atomic-file.js';
+import { formatEntry, Journal, JOURNAL_START, type WriteEvent } from '../../plans/journal.js';
+import type { Records } from '../../plans/review.js';
 import { tryRead } from '../backup/backup-reader.js';
 import { PreconditionFailed } from '../exit-code.js';
 import type { Edit, Step } from './plan.js';
-import type { WriteEvent } from './transactions.js';
 
 const FORMAT = 1;
+const HEADER_BYTES_MAX = 4_096;
 const RETENTION_MS = 7 * 24 * 60 * 60_000;
-/** The first line of a progress file that has all events of its plan. */
-const PROGRESS_START = 'start';
 /** A plan, or the temporary file of a plan whose writer was killed. */
 const FILE_NAME = /^plan-[\dT-]+Z-[\da-f]{8}\.jsonl(\..+\.tmp)?$/;
 
 type Line = [key: string, before: string | null, after: string | null, modRevision: number];
 
-interface Header {
-  readonly plan: number;
+export interface PlanOrigin {
   /** The id of the cluster, or null if the cluster did not report its status. */
   readonly clusterId: string | null;
+  /** A revision from before the plan's first write. The history after it shows what has happened to the keys. */
+  readonly revision?: number;
+  /** The name of the plan that this one takes back. */
+  readonly rollsBack?: string | undefined;
+}
+
+interface Header extends PlanOrigin {
+  readonly plan: number;
   /** The checksum of the other lines, without their line breaks. */
   readonly sha256: string;
 }
+
+export interface SavedStep extends Step {
+  /** The key's revision before the plan, or 0 if it did not exist. */
+  readonly modRevision: number;
+}
+
+export interface PlanContent {
+  readonly header: PlanOrigin;
+  readonly steps: readonly SavedStep[];
+}
+
+export const journalKey = (key: Buffer): string => key.toString('base64');
 
 export class SavedPlan {
   readonly path: string;
@@ -67,14 +90,14 @@ export class SavedPlan {
   }
 
   /** Writes and syncs a plan, and removes the plans that were finished `RETENTION_MS` ago. Throws `WriteFailed`. */
-  static save(directory: string, clusterId: string | null, edits: readonly Edit[]): SavedPlan {
+  static save(directory: string, origin: PlanOrigin, edits: readonly Edit[]): SavedPlan {
     // An example is `plan-2026-11-26T193000Z-0a1b2c3d.jsonl`.
     const time = new Date().toISOString().replace(/:|\.\d+/g, '');
     const name = `plan-${time}-${randomBytes(4).toString('hex')}.jsonl`;
     const saved = new SavedPlan(join(directory, name));
     const hash = createHash('sha256');
     for (const edit of edits) hash.update(formatLine(edit));
-    const header: Header = { plan: FORMAT, clusterId, sha256: hash.digest('hex') };
+    const header: Header = { plan: FORMAT, ...origin, sha256: hash.digest('hex') };
     try {
       mkdirSync(directory, { recursive: true, mode: 0o700 });
       for (const old of SavedPlan.list(directory)) old.#removeIfExpired();
@@ -82,7 +105,7 @@ export class SavedPlan {
       file.write(Buffer.from(`${JSON.stringify(header)}\n`));
       for (const edit of edits) file.write(Buffer.from(`${formatLine(edit)}\n`));
       file.commit();
-      writeAtomically({ path: saved.#progressPath, text: PROGRESS_START });
+      writeAtomically({ path: saved.#progressPath, text: JOURNAL_START });
       return saved;
     } catch (error) {
       const cause = error instanceof WriteFailed ? error.cause : error;
@@ -93,6 +116,10 @@ export class SavedPlan {
     }
   }
 
+  get name(): string {
+    return basename(this.path);
+  }
+
   get isFinished(): boolean {
     return existsSync(this.#donePath);
   }
@@ -101,11 +128,11 @@ export class SavedPlan {
     return existsSync(this.#progressPath);
   }
 
-  /** Returns all steps. Throws PreconditionFailed if the file is missing, damaged, or of another cluster. */
-  async read(clusterId: string | null): Promise<Step[]> {
+  /** Throws PreconditionFailed if the file is missing, damaged, or of another cluster. */
+  async read(clusterId: string | null): Promise<PlanContent> {
     const input = createReadStream(this.path);
     const hash = createHash('sha256');
-    const steps: Step[] = [];
+    const steps: SavedStep[] = [];
     let header: Header | null = null;
     try {
       for await (const line of createInterface({ input })) {
@@ -120,7 +147,7 @@ export class SavedPlan {
         throw new Error(
           `it is for the cluster ${header.clusterId}, and this one is ${clusterId ?? 'unknown'}`,
         );
-      return steps;
+      return { header, steps };
     } catch (error) {
       throw new PreconditionFailed(`cannot use ${this.path}: ${(error as Error).message}`);
     } finally {
@@ -128,52 +155,67 @@ export class SavedPlan {
     }
   }
 
-  /** Leaves out the written keys. Otherwise a key that a program has deleted since would come back a second time. */
-  remaining(steps: readonly Step[]): Step[] {
-    if (this.isFinished) return [];
-    const counts = this.#countProgressLines();
-    return steps.filter(({ key }) => !counts.has(progressLine('written', key)));
+  /** Returns the plan's journal, and what the rollbacks in `directory` have done to its cluster since. */
+  async readRecords({ clusterId, revision = 0 }: PlanOrigin, directory: string): Promise<Records> {
+    const rollbacks: Journal[] = [];
+    const takenBack = new Set<number>();
+    for (const other of SavedPlan.list(directory)) {
+      const header = await other.#readHeader();
+      if (header?.rollsBack === undefined) continue;
+      if (header.rollsBack === this.name) rollbacks.push(other.#readJournal());
+      else if (header.clusterId === clusterId && (header.revision ?? 0) > revision) {
+        for (const plan of [other, new SavedPlan(join(directory, header.rollsBack))])
+          for (const written of plan.#readJournal().written.values()) takenBack.add(written ?? 0);
+      }
+    }
+    return { journal: this.#readJournal(), rollbacks, takenBack };
   }
 
   /**
-   * Returns the steps that take the plan back. They skip a key that the plan never wrote, even if the key has the
-   * planned value.
+   * Adds an event to the journal. A full disk must not stop the plan halfway, so a journal that cannot take a `sent` is
+   * marked as incomplete. Throws `WriteFailed` if that fails too: the transaction must not be sent then.
    */
-  reversed(steps: readonly Step[]): Step[] {
-    const counts = this.#countProgressLines();
-    return steps.map((step) => {
-      const { key, expected, target } = step;
-      const count = (event: WriteEvent): number => counts.get(progressLine(event, key)) ?? 0;
-      const mayBeWritten = !counts.has(PROGRESS_START) || count('sent') > count('refused');
-      const back = { key, expected: target, target: expected };
-      // `step` adds the revision from before the plan, which makes any change of the key a conflict.
-      return mayBeWritten ? back : { ...step, ...back };
-    });
-  }
-
   record(event: WriteEvent, edits: readonly Edit[]): void {
-    const text = edits.map(({ key }) => `\n${progressLine(event, key)}`).join('');
-    const isRecorded = tryWrite(() => appendFileSync(this.#progressPath, text, { mode: 0o600 }));
-    // An incomplete file must lose its `PROGRESS_START`, so that `reversed` assumes that any key may be written.
-    if (!isRecorded) tryWrite(() => truncateSync(this.#progressPath));
+    const path = this.#progressPath;
+    const keys = edits.map(({ key }) => journalKey(key));
+    try {
+      appendFileSync(path, formatEntry(event, keys), { mode: 0o600 });
+      // Without an answer, the outcome only counts as unknown. So an answer needs no sync.
+      if (event.kind === 'sent') overwriteAndSync(path, '');
+    } catch {
+      if (event.kind !== 'sent' || !this.isInProgress) return;
+      try {
+        overwriteAndSync(path, '-'.repeat(JOURNAL_START.length));
+      } catch (error) {
+        throw new WriteFailed(path, error);
+      }
+    }
   }
 
   finish(): void {
     if (!this.isInProgress) return;
-    tryWrite(() => {
+    try {
       // `RETENTION_MS` counts from this time.
       utimesSync(this.path, new Date(), new Date());
       renameSync(this.#progressPath, this.#donePath);
-    });
+    } catch {
+      // The plan is then still offered, and a resume finds nothing to write.
+    }
   }
 
-  #countProgressLines(): Map<string, number> {
-    const counts = new Map<string, number>();
+  #readJournal(): Journal {
     const path = [this.#donePath, this.#progressPath].find((each) => existsSync(each));
-    if (path === undefined) return counts;
-    for (const line of tryRead(path, () => readFileSync(path, 'latin1')).split('\n'))
-      counts.set(line, (counts.get(line) ?? 0) + 1);
-    return counts;
+    return new Journal(path === undefined ? '' : tryRead(path, () => readFileSync(path, 'latin1')));
+  }
+
+  /** Returns null for a file that is no readable plan. */
+  async #readHeader(): Promise<PlanOrigin | null> {
+    try {
+      const start = await text(createReadStream(this.path, { end: HEADER_BYTES_MAX }));
+      return JSON.parse(start.slice(0, start.indexOf('\n'))) as Header;
+    } catch {
+      return null;
+    }
   }
 
   #removeIfExpired(): void {
@@ -183,19 +225,16 @@ export class SavedPlan {
   }
 }
 
-/** Returns whether `write` succeeded. A full or read-only disk must not stop the writes to the cluster halfway. */
-function tryWrite(write: () => void): boolean {
+/** Replaces the first bytes of the file by `start`, which needs no more room on most disks. Then syncs the file. */
+function overwriteAndSync(path: string, start: string): void {
+  const file = openSync(path, 'r+');
   try {
-    write();
-    return true;
-  } catch {
-    return false;
+    writeFileSync(file, start);
+    fdatasyncSync(file);
+  } finally {
+    closeSync(file);
   }
 }
-
-/** With the quotes, a line that was cut short does not name another key. */
-const progressLine = (event: WriteEvent, key: Buffer): string =>
-  `${event} "${key.toString('base64')}"`;
 
 function formatLine({ key, current, target }: Edit): string {
   const before = current?.value.toString('base64') ?? null;
@@ -204,7 +243,7 @@ function formatLine({ key, current, target }: Edit): string {
   return JSON.stringify(line);
 }
 
-function parseLine(line: string): Step {
+function parseLine(line: string): SavedStep {
   const [key64, before, after, modRevision] = JSON.parse(line) as Line;
   const key = Buffer.from(key64, 'base64');
   const toEntry = (value: string | null) =>

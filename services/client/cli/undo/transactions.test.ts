@@ -9,18 +9,18 @@ function failingWith(error: RelevoError): Invocation {
     client: () => Promise.resolve({ txn: () => Promise.reject(error) }),
     cli: { now: () => 0 },
     settings: { timeoutMs: 0 },
-    callOptions: () => ({}),
+    signal: new AbortController().signal,
   } as unknown as Invocation;
 }
 
 test('a batch that is refused as too large is reported as not written', async () => {
   const error = new RelevoError('too-large', 'refused', 'too large');
-  const outcome = await writeBatches(failingWith(error), [BATCH]);
+  const outcome = await writeBatches(failingWith(error), [BATCH], () => undefined);
   expect(outcome).toMatchObject({ skipped: [{ batch: BATCH }], errors: [] });
 });
 
 test('a batch that may have been written stops the work, whatever the error', async () => {
   const error = new RelevoError('too-large', 'unknown', 'too large');
-  const outcome = await writeBatches(failingWith(error), [BATCH]);
+  const outcome = await writeBatches(failingWith(error), [BATCH], () => undefined);
   expect(outcome).toMatchObject({ skipped: [], errors: [error] });
 });

@@ -1,6 +1,8 @@
 /** Writes the edits of a plan. Each transaction compares its keys with the revisions that the user has seen. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { hasCode, RelevoError, type Txn, type TxnResult } from '../../index.js';
+import { WriteFailed } from '#runtime/lifecycle/atomic-file.js';
+import { hasCode, RelevoError, type RelevoClient, type Txn, type TxnResult } from '../../index.js';
+import type { WriteEvent } from '../../plans/journal.js';
 import type { Invocation } from '../invocation.js';
 import type { Edit } from './plan.js';
 
@@ -26,9 +28,6 @@ const SIZE_REFUSALS: Readonly<Record<string, string>> = {
 const KEY_TOO_LARGE =
   'the key and its value fit into no transaction of this cluster; write it with set, or delete it with del';
 
-/** A batch is `sent` first. If no other event follows, it may have been written. */
-export type WriteEvent = 'sent' | 'written' | 'refused';
-
 export type Batch = readonly Edit[];
 
 export interface WriteResult {
@@ -39,6 +38,8 @@ export interface WriteResult {
   readonly skipped: { readonly batch: Batch; readonly reason: string }[];
   /** The errors that stopped the work. */
   readonly errors: RelevoError[];
+  /** Why the journal has stopped the work, if it has. */
+  journalError?: WriteFailed;
 }
 
 export function splitIntoBatches(edits: readonly Edit[], keysMax: number): Batch[] {
@@ -59,12 +60,14 @@ export function splitIntoBatches(edits: readonly Edit[], keysMax: number): Batch
 /**
  * A single batch is written completely or not at all. Several batches are not atomic anyway, so a batch that fails is
  * halved until only the keys at fault are skipped. Otherwise one busy key would hold back its neighbours for ever.
+ * After Ctrl+C no further batch is sent, but those in flight may end, so that their outcome is known.
  */
 export async function writeBatches(
   invocation: Invocation,
   batches: readonly Batch[],
-  onEvent?: (event: WriteEvent, batch: Batch) => void,
+  record: (event: WriteEvent, batch: Batch) => void,
 ): Promise<WriteResult> {
+  const client = await invocation.client();
   const result: WriteResult = { written: 0, revisions: [], skipped: [], errors: [] };
   const pending = [...batches].reverse();
   const splitOrSkip = (batch: Batch, reason: string): void => {
@@ -72,46 +75,63 @@ export async function writeBatches(
     if (batches.length === 1 || half === 0) result.skipped.push({ batch, reason });
     else pending.push(batch.slice(half), batch.slice(0, half));
   };
-  const writePending = async (): Promise<void> => {
-    for (let batch = pending.pop(); batch && result.errors.length === 0; batch = pending.pop()) {
-      try {
-        onEvent?.('sent', batch);
-        const { succeeded, revision } = await writeRetryingIfFull(invocation, batch);
-        onEvent?.(succeeded ? 'written' : 'refused', batch);
-        if (succeeded) {
-          result.written += batch.length;
-          result.revisions.push(revision);
-        } else splitOrSkip(batch, 'another client has written since the preview');
-      } catch (error) {
-        if (!(error instanceof RelevoError)) throw error;
-        if (error.outcome !== 'unknown') onEvent?.('refused', batch);
-        const reason =
-          error.code === 'too-large' && batch.length === 1
-            ? KEY_TOO_LARGE
-            : SIZE_REFUSALS[error.code];
-        if (reason === undefined || error.outcome === 'unknown') result.errors.push(error);
-        else splitOrSkip(batch, reason);
+  const write = async (batch: Batch): Promise<void> => {
+    const edits = inWritingOrder(batch);
+    try {
+      record({ kind: 'sent' }, edits);
+      const { succeeded, revision } = await writeRetryingIfFull(invocation, client, edits);
+      record(succeeded ? { kind: 'written', revision } : { kind: 'refused' }, edits);
+      if (succeeded) {
+        result.written += batch.length;
+        result.revisions.push(revision);
+      } else splitOrSkip(batch, 'another client has written since the preview');
+    } catch (error) {
+      if (error instanceof WriteFailed) {
+        result.journalError = error;
+        return;
       }
+      if (!(error instanceof RelevoError)) throw error;
+      if (error.outcome !== 'unknown') record({ kind: 'refused' }, edits);
+      const reason =
+        error.code === 'too-large' && batch.length === 1
+          ? KEY_TOO_LARGE
+          : SIZE_REFUSALS[error.code];
+      if (reason === undefined || error.outcome === 'unknown') result.errors.push(error);
+      else splitOrSkip(batch, reason);
     }
+  };
+  const mustStop = (): boolean =>
+    invocation.signal.aborted || result.errors.length > 0 || result.journalError !== undefined;
+  const writePending = async (): Promise<void> => {
+    for (let batch = pending.pop(); batch && !mustStop(); batch = pending.pop()) await write(batch);
   };
   await Promise.all(Array.from({ length: TRANSACTIONS_IN_FLIGHT }, writePending));
   result.revisions.sort((a, b) => a - b);
   return result;
 }
 
+/** Deletions are reversed, so that the history tells them from the deletion of a range (../../plans/review.ts). */
+const inWritingOrder = (batch: Batch): Batch => [
+  ...batch.filter(({ target }) => target !== null),
+  ...batch.filter(({ target }) => target === null).reverse(),
+];
+
 /**
  * Near the quota, the first batches fill the store until the leader compacts the old values. So this retries until the
  * timeout. etcd may apply a write that it answers with `no-space`, and makes no room by itself.
  */
-async function writeRetryingIfFull(invocation: Invocation, batch: Batch): Promise<TxnResult> {
-  const client = await invocation.client();
-  const deadline = invocation.cli.now() + invocation.settings.timeoutMs;
+async function writeRetryingIfFull(
+  { cli, settings: { timeoutMs }, signal }: Invocation,
+  client: RelevoClient,
+  batch: Batch,
+): Promise<TxnResult> {
+  const deadline = cli.now() + timeoutMs;
   for (;;) {
     try {
-      return await client.txn(toTxn(batch), invocation.callOptions());
+      return await client.txn(toTxn(batch), { timeoutMs });
     } catch (error) {
       const isRefused = hasCode(error, 'no-space') && error.outcome !== 'unknown';
-      if (!isRefused || invocation.cli.now() >= deadline) throw error;
+      if (!isRefused || signal.aborted || cli.now() >= deadline) throw error;
       await pause(NO_SPACE_RETRY_MS);
     }
   }

@@ -80,7 +80,9 @@ export async function recoverFrom(cluster: Cluster, survivor: string): Promise<v
   for (const node of nodesOf(plan)) if (node.name !== survivor) delete node.installed;
   plan.recovery = { survivor, step: 'recovered' };
   cluster.save();
-  console.log(`${survivor} is the first node of the new cluster.`);
+  console.log(
+    `${survivor} is the first node of the new cluster. Its voters are ${namesOf(nodesOf(plan))}.`,
+  );
 }
 
 async function findNodesWithData(cluster: Cluster): Promise<Host[]> {

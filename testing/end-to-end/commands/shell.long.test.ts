@@ -321,7 +321,7 @@ needs('prlimit', hasProgram('prlimit'))('a lost output', () => {
     expect([status, out, err]).toEqual([
       ExitCode.notWritten,
       '',
-      expect.stringMatching(/^relevo: cannot write .*EFBIG.*\n$/),
+      expect.stringMatching(/^(The voters.*\n.*\n)?relevo: cannot write .*EFBIG.*\n$/),
     ]);
     // A failed restore leaves its mark, so that the node does not start empty.
     const { 'empty/unfinished-restore.txt': mark, ...files } = filesIn(folder);

@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beginRestore, LineTooLong, restoreDirectory, RESTORING } from '#core/storage/index.js';
-import { quorumSize } from '#runtime/config/node-list.js';
+import { formatNodeList, quorumSize, type NodeAddress } from '#runtime/config/node-list.js';
 import { isLockFile } from '#runtime/lifecycle/index.js';
 import { UsageError } from '../exit-code.js';
 import { makeDirectory } from '../files/disk-operations.js';
@@ -78,6 +78,15 @@ function requireEmpty(directory: string): void {
 function removeFiles(directory: string): void {
   for (const name of listFiles(directory).filter((each) => RESTORED_FILES.test(each)))
     rmSync(join(directory, name), { recursive: true, force: true });
+}
+
+/**
+ * Saved data has no members, so an outdated NODES would make a replaced host a voter. `nodes` is undefined if the first
+ * node is the only voter. `remedy` says how to choose other voters.
+ */
+export function describeVoters(nodes: readonly NodeAddress[] | undefined, remedy: string): string {
+  const voters = nodes === undefined ? 'only this node' : formatNodeList(nodes);
+  return `The voters of the new cluster: ${voters}\nIf a host of the cluster is missing here, or one of these is gone, start no node. ${remedy}`;
 }
 
 /** Says how to start a new cluster with this number of nodes. */

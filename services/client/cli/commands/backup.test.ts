@@ -84,7 +84,7 @@ test('a backup needs no count before the last part, which a node lacks during a 
 });
 
 test.each([
-  [1_000_000, ExitCode.ok, /^$/],
+  [1_000_000, ExitCode.ok, /^The voters/],
   [1_050_000, ExitCode.ok, /will refuse new data/],
   [1_200_000, ExitCode.usage, /MAX_DATA_BYTES=2MiB/],
 ])('a restore of %i bytes with a quota of 1 MiB exits with %i', async (bytes, code, message) => {

@@ -117,7 +117,9 @@ test('recover returns the restored data, also after --new-cluster', async () => 
     const { exit, err } = await world.run('recover', directory, ...options);
     expect([exit, err]).toEqual([2, expect.stringContaining('--nodes')]);
   }
-  expect(await world.run('recover', directory, '--new-cluster')).toMatchObject(isCreated);
+  const recovered = await world.run('recover', directory, '--new-cluster');
+  expect(recovered).toMatchObject(isCreated);
+  expect(recovered.err).toMatch(/voters of the new cluster: only this node\n.*--nodes/);
   // So the node starts at once.
   expect(readFileSync(join(directory, 'lock.json'), 'utf8')).toContain('"state":"released"');
   expect(await world.run('recover', directory, third)).toMatchObject({ exit: 0 });

@@ -7,9 +7,14 @@ import { dirname, resolve } from 'node:path';
 import { clusterNameOf } from '#core/identity/cluster-id.js';
 import { restoredHead, tableLines } from '#core/kv/index.js';
 import { AtomicFile, syncDirectory, WriteFailed } from '#runtime/lifecycle/atomic-file.js';
-import { nodes as nodeList } from '#runtime/config/node-list.js';
+import { nodes as nodeList, type NodeAddress } from '#runtime/config/node-list.js';
 import { shellQuote } from '#core/text/shell-quote.js';
-import { createCluster, describeStart, type FirstNode } from '../backup/new-cluster.js';
+import {
+  createCluster,
+  describeStart,
+  describeVoters,
+  type FirstNode,
+} from '../backup/new-cluster.js';
 import { BackupWriter } from '../backup/backup-writer.js';
 import type { Invocation } from '../invocation.js';
 import { copyOwner } from '../files/disk-operations.js';
@@ -20,7 +25,7 @@ import { Progress } from '../output/progress.js';
 import { readSurvivor, type Survivor } from '../backup/survivor.js';
 import { refuseExisting, type Command } from '../command.js';
 
-type Nodes = FirstNode['nodes'];
+type Nodes = readonly NodeAddress[];
 
 interface RecoverOptions {
   readonly newCluster?: true;
@@ -85,7 +90,7 @@ function parseNodes(text: string): Nodes {
 function toFirstNode(
   { identity: { clusterId, nodeId, name } }: Survivor,
   dataDirectory: string,
-  nodes: Nodes = [{ id: nodeId }],
+  nodes: FirstNode['nodes'] = [{ id: nodeId }],
 ): FirstNode {
   if (!nodes.some(({ id }) => id === nodeId))
     throw new UsageError(
@@ -114,6 +119,8 @@ async function replaceWithNewCluster(
   const { survivor, clusterId } = await whileLocked(directory, async () => {
     const found = readAndBackUp();
     const node = toFirstNode(found, newDirectory, nodes);
+    const remedy = `Rename ${oldDirectory}, and recover again with --nodes ID=HOST:PORT for each node.`;
+    invocation.print.note(describeVoters(nodes, remedy));
     rmSync(newDirectory, { recursive: true, force: true });
     return {
       survivor: found,

@@ -66,6 +66,15 @@ test('each restore makes another cluster, and says how the other nodes join it',
   expect(linesOf(2)[0]).not.toBe(linesOf(1)[0]);
 });
 
+test('a restore names the voters before it writes, and says how to change them', async () => {
+  const directory = join(world.userDirectory, 'node-1');
+  const notes: unknown[] = [];
+  world.stderr.write = (text) => void notes.push([text, readdirSync(directory).includes('log')]);
+  await restore(SNAPSHOT, 1);
+  const voters = /voters of the new cluster: 1=127.0.0.1:1001,2=127.0.0.1:1002\n.*--nodes/;
+  expect(notes[0]).toEqual([expect.stringMatching(voters), false]);
+});
+
 test('a prefix instead of a file, or a directory with data, gets the advice to undo', async () => {
   await restore(SNAPSHOT, 1);
   const errors = [(await restoreFrom('young/', 1)).err, (await restore(SNAPSHOT, 1)).err];
@@ -77,7 +86,10 @@ test('a prefix instead of a file, or a directory with data, gets the advice to u
 test('the file of a stopped member gives the same state as its snapshot', async () => {
   const first = await restore(SNAPSHOT, 1, '--keep-revisions');
   await restore(DATABASE, 2, '--keep-revisions', '--skip-hash-check');
-  expect(first).toMatchObject({ exit: ExitCode.ok, err: '' });
+  expect(first).toMatchObject({
+    exit: ExitCode.ok,
+    err: expect.stringMatching(/^The voters.*\n.*\n$/) as string,
+  });
   expect(first.out).toMatch(
     /123 keys of revision 13; the revisions continue.*\n.*2 leases and 3 users/,
   );
@@ -264,5 +276,5 @@ test.each([
   await world.run('recover', join(world.userDirectory, 'node-1'), file);
   const { exit, err } = await restoreFrom(file, 2);
   expect(exit).toBe(expected);
-  expect(splitWords(err.split('folder instead: ')[1] ?? '')).toEqual([world.userDirectory]);
+  expect(splitWords(/folder instead: (.*)/.exec(err)?.[1] ?? '')).toEqual([world.userDirectory]);
 });

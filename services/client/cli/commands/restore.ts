@@ -10,7 +10,12 @@ import { withArchivedBackup } from '../archive/past.js';
 import { parseMoment, type Moment } from '../moment.js';
 import { BackupReader } from '../backup/backup-reader.js';
 import { EtcdSnapshotFile } from '../backup/etcd-snapshot-file.js';
-import { createCluster, describeStart, type WriteState } from '../backup/new-cluster.js';
+import {
+  createCluster,
+  describeStart,
+  describeVoters,
+  type WriteState,
+} from '../backup/new-cluster.js';
 import { withPlainFile } from '../backup/plain-file.js';
 import { refuseWrongSource } from '../backup/wrong-source.js';
 import { ExitCode, UsageError } from '../exit-code.js';
@@ -28,6 +33,9 @@ const NODE_FLAGS = {
   name: '--node-name',
   dataDir: '--data-dir',
 } as const;
+
+const OTHER_VOTERS =
+  'Correct NODES on each host (ID=HOST:PORT for each node; here also --nodes), and restore again into an empty directory.';
 
 interface RestoreOptions extends Options {
   readonly at?: Moment;
@@ -82,8 +90,12 @@ export const restore: Command<[string, string?], RestoreOptions> = {
     if (isArchive && options.keepRevisions === true)
       throw new UsageError('--keep-revisions needs a file of `etcdctl snapshot save`');
     const result = await createCluster(config, (write) => {
+      const announceAndWrite: WriteState = (lines) => {
+        invocation.print.note(describeVoters(config.nodes, OTHER_VOTERS));
+        return write(lines);
+      };
       const restoreFrom = (path: string) =>
-        restoreFile(invocation, path, { config, write }, options);
+        restoreFile(invocation, path, { config, write: announceAndWrite }, options);
       return isArchive
         ? withArchivedBackup(invocation, file, options.at ?? null, restoreFrom)
         : withPlainFile(invocation, file, restoreFrom);
@@ -163,7 +175,18 @@ function printResult({ print }: Invocation, config: NodeConfig, result: RestoreR
   const leases = result.leases.size;
   const users = result.auth.tables.users.size;
   if (print.isJson) {
-    print.json({ directory, clusterId, keys, dueKeys, revision, leases, users, keepsRevisions });
+    const voters = config.nodes.map(({ id }) => id);
+    print.json({
+      directory,
+      clusterId,
+      voters,
+      keys,
+      dueKeys,
+      revision,
+      leases,
+      users,
+      keepsRevisions,
+    });
     return;
   }
   print.line(

@@ -73,7 +73,16 @@ async function planNew(ec2: Ec2, options: UpOptions): Promise<Plan> {
   const servers = nodes + proxies;
   const subnets = await ec2.findSubnets(types.map(({ name }) => name));
   const offered = types.filter(({ name }) => subnets.has(name));
-  const { type, count } = fitHosts(await readAccount(region), offered, [servers + 1, servers]);
+  const remedy =
+    options.type === undefined
+      ? `${region} does not offer ${DEFAULT_TYPES[0]?.name} in three zones. Choose another --region, or upgrade the plan.`
+      : 'Leave out --type, or upgrade the plan.';
+  const { type, count } = fitHosts(
+    await readAccount(region),
+    offered,
+    [servers + 1, servers],
+    remedy,
+  );
   const hasClient = count > servers;
   const plan = createPlan(
     type,

@@ -49,6 +49,6 @@ test('if too few fit, the error has the request for a quota that holds all hosts
 
 test('the free plan refuses a type that it does not have', () => {
   expect(() => fitHosts(account('FREE', 32), DEFAULT_TYPES.slice(1), [5])).toThrow(
-    'does not allow t2.micro',
+    /does not allow t2.micro. Upgrade the plan.$/,
   );
 });

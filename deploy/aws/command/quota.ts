@@ -31,12 +31,14 @@ export const DEFAULT_TYPES: readonly InstanceType[] = [
 /**
  * Returns the first of `types` that fits with one of `counts`, and the first such count. So fewer hosts come before
  * t2.micro, which is not in the free plan, and whose power AWS cannot cut.
- * Throws a `Failure` with the request for a higher quota if nothing fits.
+ * Throws a `Failure` with the request for a higher quota if nothing fits, and with `remedy` if the free plan
+ * allows none of the types.
  */
 export function fitHosts(
   { region, quota, used, plan }: Account,
   types: readonly InstanceType[],
   counts: readonly number[],
+  remedy = 'Upgrade the plan.',
 ): { readonly type: string; readonly count: number } {
   const allowed = types.filter(({ isInFreePlan }) => isInFreePlan || plan !== 'FREE');
   const offers = allowed.flatMap((type) =>
@@ -44,9 +46,7 @@ export function fitHosts(
   );
   const [wanted] = offers;
   if (wanted === undefined) {
-    throw new Failure(
-      `The free plan does not allow ${types[0]?.name}. Leave out --type, or upgrade the plan.`,
-    );
+    throw new Failure(`The free plan does not allow ${types[0]?.name}. ${remedy}`);
   }
   const best = offers.find(({ needed }) => needed <= quota);
   if (best !== undefined) return { type: best.type.name, count: best.count };

@@ -1,4 +1,4 @@
-import { Outcome } from '#core/envelope/frames.js';
+import { emptyRequest, Outcome, RequestKind } from '#core/envelope/frames.js';
 import { CLIENT, read, reply, threeNodes, write } from '../testing/bench.js';
 import { LATENCY_BOUNDS_MS } from './request-metrics.js';
 
@@ -39,6 +39,14 @@ describe('the metrics of requests', () => {
     expect(filled(bench.router.view().served.write.buckets)).toEqual([
       [LATENCY_BOUNDS_MS.length, 1],
     ]);
+  });
+
+  test('a request that its caller cancels counts as cancelled, and not as a failure', () => {
+    const bench = threeNodes();
+    bench.request(CLIENT, read(1));
+    bench.request(CLIENT, emptyRequest(1, RequestKind.cancel));
+    const { served } = bench.router.view();
+    expect(served.read).toMatchObject({ cancelled: 1, outcomes: [0, 0, 0, 0, 0] });
   });
 
   test('outcomes are counted by kind, also for requests that are rejected on arrival', () => {

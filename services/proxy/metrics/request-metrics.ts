@@ -3,7 +3,7 @@
  * because the router is pure code. The process exports them to Prometheus (../process/proxy-metrics.ts).
  */
 import { addDuration, newDurations, type Durations } from '#core/diagnostics/durations.js';
-import { Outcome } from '#core/envelope/frames.js';
+import { Outcome, type Reply } from '#core/envelope/frames.js';
 import type { RequestType } from '../requests/request-type.js';
 
 /** Upper bounds of the histogram buckets, in milliseconds. */
@@ -14,13 +14,20 @@ export const LATENCY_BOUNDS_MS: readonly number[] = Object.freeze([
 export interface RequestTypeMetrics extends Durations {
   /** Counts by outcome, from `Outcome.ok` (1) to `Outcome.unknown` (4). Index 0 is not used. */
   readonly outcomes: number[];
+  /** The requests that their callers have cancelled. They are not in `outcomes`, because nothing has failed. */
+  cancelled: number;
 }
 
 export type RequestMetrics = Readonly<Record<RequestType, RequestTypeMetrics>>;
 
 /** Counts an accepted request that was answered `ms` milliseconds after its arrival. */
-export function countSettled(metrics: RequestTypeMetrics, outcome: Outcome, ms: number): void {
-  countOutcome(metrics, outcome);
+export function countSettled(
+  metrics: RequestTypeMetrics,
+  { outcome, code }: Reply,
+  ms: number,
+): void {
+  if (code === 'cancelled') metrics.cancelled += 1;
+  else countOutcome(metrics, outcome);
   addDuration(metrics, ms);
 }
 
@@ -40,5 +47,5 @@ export function emptyMetrics(): RequestMetrics {
 }
 
 function createCounters(): RequestTypeMetrics {
-  return { outcomes: [0, 0, 0, 0, 0], ...newDurations(LATENCY_BOUNDS_MS) };
+  return { outcomes: [0, 0, 0, 0, 0], cancelled: 0, ...newDurations(LATENCY_BOUNDS_MS) };
 }

@@ -180,7 +180,7 @@ export class ClientCalls {
       this.#sessions.trackReply(pending.sessions, reply);
     if (pending.isWatch) this.#recordWatchEnd(request, reply, ms, now);
     else {
-      countSettled(this.metrics[type], reply.outcome, ms);
+      countSettled(this.metrics[type], reply, ms);
       if (reply.outcome === Outcome.ok) this.#events.onServed(pending, reply, now, from);
       // The caller has chosen to cancel. A timeout has its own code, and comes before the caller's deadline.
       else if (reply.code !== 'cancelled') this.#events.onFailed(request, reply, ms, now);

@@ -100,6 +100,7 @@ export class Collector {
   #quietUntilMs: number | null = null;
   #auth: Auth;
   #sample: Sample | null;
+  readonly #commitIndexes: Map<string, number>;
 
   /**
    * The collector holds about `bytesMax`, but always whole revisions. Further changes wait in the cluster's history.
@@ -114,6 +115,7 @@ export class Collector {
     this.#lastStamp = { revision: start.revision, timeMs: start.timeMs };
     this.#auth = start.auth;
     this.#sample = start.sample;
+    this.#commitIndexes = new Map(start.identity.commitIndexes);
   }
 
   get isFull(): boolean {
@@ -152,7 +154,8 @@ export class Collector {
       const leases = leaseIds.length > 0 ? yield* cluster('readLeases', leaseIds) : null;
       const auth = isCurrent && readsUsers ? yield* cluster('readUsers') : null;
 
-      const { offsetMs } = yield* confirmCluster(this.#host, this.end);
+      const { offsetMs, commitIndexes } = yield* confirmCluster(this.#host, this.end);
+      this.#confirmLogs(commitIndexes);
       const isClockUsable = this.#times.setClock(offsetMs, this.#host.now());
       if (!isClockUsable) throw new CallFailed('the clocks have gone back');
 
@@ -177,6 +180,18 @@ export class Collector {
     this.#lines = [];
     this.#bytes = 0;
     return { ...this.#lastStamp, lines };
+  }
+
+  /**
+   * A restore or a wipe of etcd begins its Raft log again, also if the sample survives or is compacted. After this
+   * error, the archiver compares all keys, so a member that has only restarted does no harm.
+   */
+  #confirmLogs(commitIndexes: ClusterIdentity['commitIndexes']): void {
+    for (const [name, index] of commitIndexes ?? []) {
+      if (index < (this.#commitIndexes.get(name) ?? 0))
+        throw new CallFailed(`the log of ${name} is back at index ${index}`);
+      this.#commitIndexes.set(name, index);
+    }
   }
 
   /** Receives up to the cluster's current revision, for a limited time. Returns whether that revision has arrived. */

@@ -39,6 +39,8 @@ export interface ClusterIdentity {
   readonly origin: number | null;
   /** The wall clock of the answering proxy, in ms since 1970. */
   readonly clockMs: number;
+  /** The commit index of each member of etcd that has reported one, by its name. */
+  readonly commitIndexes?: ReadonlyMap<string, number>;
 }
 
 export const isEtcd = ({ origin }: ClusterIdentity): boolean => origin === null;

@@ -31,7 +31,12 @@ export async function readIdentity(invocation: Invocation): Promise<ClusterIdent
   const { nodes, clusterId, clockMs, overEtcd } = await invocation.status();
   // The cluster id is a placeholder until a member has reported its state.
   const hasReport = nodes.some(({ state }) => state !== undefined && state.release !== '');
-  if (overEtcd && hasReport) return { clusterId, origin: null, clockMs };
+  if (overEtcd && hasReport) {
+    const indexes = nodes.flatMap(({ state }) =>
+      state?.commitIndex ? [[state.name, state.commitIndex] as const] : [],
+    );
+    return { clusterId, origin: null, clockMs, commitIndexes: new Map(indexes) };
+  }
   const origin = nodes.find(({ connected, state }) => connected && state?.origin)?.state?.origin;
   if (origin === undefined) throw new Error('no node of the cluster is ready');
   return { clusterId, origin, clockMs };
@@ -42,7 +47,6 @@ interface OpenWatch {
   /** A read may outlast the call in which it began. */
   next: { readonly result: ReturnType<Watcher['next']>; isSettled: boolean } | null;
   wake: () => void;
-  hasCaughtUp: boolean;
 }
 
 export class ClusterPort implements Async<ClusterCalls> {
@@ -120,7 +124,7 @@ export class ClusterPort implements Async<ClusterCalls> {
     await this.#watch?.watcher.return();
     const { signal } = this.#invocation;
     const watcher = this.#client.watch({ all: true }, { from: revision + 1, signal });
-    this.#watch = { watcher, next: null, wake: () => undefined, hasCaughtUp: false };
+    this.#watch = { watcher, next: null, wake: () => undefined };
   }
 
   async receive(timeoutMs: number) {
@@ -152,19 +156,13 @@ export class ClusterPort implements Async<ClusterCalls> {
     }
   }
 
-  /**
-   * Replaces the replay if etcd cannot report a watch's progress. This check scans all keys, so it is skipped after the
-   * watch has caught up once.
-   */
+  /** Replaces the replay if etcd cannot report a watch's progress. This check scans all keys. */
   async #hasSameKeys(before: number, revision: number): Promise<boolean> {
-    assert(this.#watch !== null);
-    if (this.#watch.hasCaughtUp) return true;
     const options = { ...this.#invocation.callOptions(), limit: 1, keysOnly: true };
     const newestPut = { ...options, revision, sortBy: 'modRevision', descending: true } as const;
     const { count, pairs } = await this.#client.range({ all: true }, newestPut);
     const old = await this.#client.range({ all: true }, { ...options, revision: before });
-    this.#watch.hasCaughtUp = count === old.count && (pairs[0]?.modRevision ?? 0) <= before;
-    return this.#watch.hasCaughtUp;
+    return count === old.count && (pairs[0]?.modRevision ?? 0) <= before;
   }
 
   async readStamps(revisions: Parameters<ClusterCalls['readStamps']>[0]) {

@@ -110,3 +110,12 @@ test('without progress reports, a delay loses no change, and the watches still e
   expect((await poll([10_010], old)).starts).toEqual([]);
   expect(openWatches).toBe(0);
 });
+
+test('without progress reports, a change that is delayed in several polls shows later', async () => {
+  await poll([5]);
+  const old = { reportsProgress: false, newest: 10_050, forMs: 1_000 };
+  for (let polls = 0; polls < 3; polls++) await poll([5, 10_010], { ...old, delayMs: 900 });
+  expect((await poll([5, 10_010], old)).found).toEqual([5]);
+  for (let polls = 0; polls < 30; polls++) await poll([5, 10_010], old);
+  expect((await poll([5, 10_010], old)).found).toEqual([5, 10_010]);
+});

@@ -10,6 +10,8 @@ const FIRST_WINDOW = 200;
 const WINDOW_GROWTH = 4;
 /** etcd is silent while it searches a window, so a wide window gets more time. */
 const SEARCH_MS_PER_REVISION = 0.05;
+/** Revisions that were only silent are read again after this many polls, because the silence may have been a delay. */
+const POLLS_PER_RECHECK = 30;
 
 export interface Replay {
   readonly from: number;
@@ -19,6 +21,8 @@ export interface Replay {
   readonly summaries: readonly RevisionSummary[];
   /** The next poll continues after this revision. */
   readonly reached: number;
+  /** Present if a silence has advanced `reached`: the last revision before that, and the polls since. */
+  readonly doubt?: { readonly after: number; readonly polls: number } | undefined;
   /** The revision of the store at this poll. */
   readonly newest: number;
 }
@@ -43,6 +47,16 @@ export const needsWiderWindow = ({ from, compacted, summaries }: Replay): boolea
 export async function pollChanges(known: Replay, options: ReplayOptions): Promise<Replay> {
   // The cluster was replaced, for example from a backup.
   if (options.newest < known.newest) return pollChanges(NOTHING_READ, options);
+  if (known.doubt === undefined) return readSince(known, options);
+
+  const { after, polls } = known.doubt;
+  if (polls < POLLS_PER_RECHECK)
+    return readSince({ ...known, doubt: { after, polls: polls + 1 } }, options);
+  const summaries = known.summaries.filter(({ revision }) => revision <= after);
+  return readSince({ ...known, summaries, reached: after, doubt: undefined }, options);
+}
+
+async function readSince(known: Replay, options: ReplayOptions): Promise<Replay> {
   if (options.newest <= known.reached) return known;
 
   const next = known.reached + 1;
@@ -50,7 +64,13 @@ export async function pollChanges(known: Replay, options: ReplayOptions): Promis
     const found = await readWindow(Math.max(next, options.newest - size), known, options);
     if (found.from === next && found.compacted === 0) {
       const summaries = [...known.summaries, ...found.summaries].slice(-REVISIONS_MAX);
-      return { ...found, from: known.from, compacted: known.compacted, summaries };
+      return {
+        ...found,
+        from: known.from,
+        compacted: known.compacted,
+        summaries,
+        doubt: known.doubt ?? found.doubt,
+      };
     }
     if (!needsWiderWindow(found)) return found;
     if (known === NOTHING_READ) options.onWindow(found);
@@ -78,6 +98,7 @@ async function readWindow(
   const end = await watchBriefly((stop) => watch(from, stop), { newest, silenceMs, signal }, add);
 
   // One silence may be a delay. So revisions count as empty only when a second poll has found nothing in them.
-  if (end === 'silence' && !reportsProgress) reached = Math.max(reached, known.newest);
-  return { from, compacted, summaries, reached, newest };
+  const found = { from, compacted, summaries, reached, newest };
+  if (end !== 'silence' || reportsProgress || reached >= known.newest) return found;
+  return { ...found, reached: known.newest, doubt: { after: reached, polls: 0 } };
 }

@@ -1,4 +1,4 @@
-import { NodeRole, Outcome, RequestKind } from '#core/envelope/frames.js';
+import { NodeRole, Outcome, RequestKind, type NodeState } from '#core/envelope/frames.js';
 import {
   CLIENT,
   Bench,
@@ -201,5 +201,47 @@ describe('reads that a node leaves unanswered', () => {
     bench.answerAll(1);
     expect(bench.takeAnswers(CLIENT)).toHaveLength(2);
     expect(bench.router.view().resends).toBe(0);
+  });
+});
+
+describe('a node that has missed `auth enable`', () => {
+  const staleRead = read(1, { kind: RequestKind.staleRead });
+
+  /** The others have applied entry 11, and are gone. Node 3 runs alone, with this state. */
+  function alone(state: Partial<NodeState>, authEnabled = true): Bench {
+    const bench = threeNodes();
+    bench.state(1, { authEnabled, appliedIndex: 11, origin: 5 });
+    for (const node of [1, 2]) bench.handle({ type: 'node-lost', node });
+    bench.state(3, { problem: 'no-leader', origin: 5, ...state });
+    return bench;
+  }
+
+  test('gets no stale read and no watch until it has the change', () => {
+    const bench = alone({});
+    bench.request(CLIENT, staleRead, read(2, { kind: RequestKind.watch, minRevision: 1 }));
+    bench.passWithHeartbeats(5_000);
+    expect(count(bench, 3)).toBe(0);
+    bench.state(3, { problem: 'no-leader', origin: 5, authEnabled: true, appliedIndex: 11 });
+    expect(count(bench, 3)).toBe(2);
+  });
+
+  test.each<[string, () => Bench]>([
+    ['logins were never on', () => alone({}, false)],
+    ['it has logins, and is behind', () => alone({ authEnabled: true })],
+    ['logins were disabled later', () => alone({ appliedIndex: 12 })],
+    ['the cluster was wiped', () => alone({ origin: 6 })],
+    [
+      'a new cluster was made from it',
+      () => {
+        const bench = alone({});
+        bench.handle({ type: 'cluster-replaced' });
+        bench.heartbeat();
+        return bench;
+      },
+    ],
+  ])('differs from a last node, which gets stale reads, if %s', (_, start) => {
+    const bench = start();
+    bench.request(CLIENT, staleRead);
+    expect(count(bench, 3)).toBe(1);
   });
 });

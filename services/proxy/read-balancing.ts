@@ -2,10 +2,10 @@
  * Read balancing: reads go round-robin to the healthy followers, which leaves the leader free for writes.
  *
  * The router calls `update` whenever the health of a node changes, and `pickNode` for each read. The choice of a node
- * affects only the speed: the leader confirms each linearizable read, to the proxy (requests/parallel-reads.ts) or to
- * the follower (ReadIndex: Raft dissertation, section 6.4).
+ * for a linearizable read affects only the speed: the leader confirms it, to the proxy (requests/parallel-reads.ts) or
+ * to the follower (ReadIndex: Raft dissertation, section 6.4).
  */
-import { NodeRole } from '#core/envelope/frames.js';
+import { NodeRole, type NodeState } from '#core/envelope/frames.js';
 import { check } from '#core/invariants/checks.js';
 import type { TrackedNode } from './health.js';
 import type { Report, RouterConfig } from './types.js';
@@ -41,6 +41,8 @@ export class ReadBalancing {
   readonly #report: Report;
   #readers: readonly TrackedNode[] = [];
   #staleReaders: readonly TrackedNode[] = [];
+  /** The newest state in which a node has reported that requests need a login, or null if none has. */
+  #withLogins: NodeState | null = null;
   /** The id of the node that got the last request of each type. */
   readonly #lastNodeId = { read: 0, stale: 0, watch: 0 };
 
@@ -71,12 +73,30 @@ export class ReadBalancing {
       : nodes.filter((node) => node.state?.role !== NodeRole.learner);
     const readers = this.#findReaders(eligible, leader);
     this.#readers = readers;
-    const staleReaders = findStaleReaders(eligible);
+    for (const { state } of nodes) {
+      if (state?.authEnabled === true && !this.#isBeforeLogins(state)) this.#withLogins = state;
+    }
+    const staleReaders = findStaleReaders(eligible.filter((node) => !this.#lacksLogins(node)));
     // Without a leader, a node that is behind stays behind.
     this.#staleReaders = readers.length > 0 ? staleReaders : findNewest(staleReaders);
     if (readers.length !== previous.length || readers.some((node) => !previous.includes(node))) {
       this.#report({ type: 'readers', nodes: readers.map((node) => node.id) });
     }
+  }
+
+  /** Call it when the cluster was wiped or restored. */
+  forgetLogins(): void {
+    this.#withLogins = null;
+  }
+
+  /** A node that was down during `auth enable` would let everybody read, and alone it cannot find that out. */
+  #lacksLogins({ state }: TrackedNode): boolean {
+    return state !== null && state.authEnabled !== true && this.#isBeforeLogins(state);
+  }
+
+  #isBeforeLogins({ origin, appliedIndex }: NodeState): boolean {
+    const known = this.#withLogins;
+    return known !== null && origin === known.origin && appliedIndex < known.appliedIndex;
   }
 
   checkInvariants(): void {

@@ -174,6 +174,7 @@ export class Router {
         return;
       case 'cluster-replaced':
         this.#dispatcher.monotonicReads.reset();
+        this.#parts.reads.forgetLogins();
         this.#clients.proxySession.forget();
         return;
       case 'refuse-streams':

@@ -5,6 +5,7 @@
 const PREFIXES = {
   'begin-epoch': '"begin-epoch":',
   member: '"member":',
+  auth: '"auth":',
   'enable-auth': '"auth":{"change":"enable"',
 };
 

@@ -31,6 +31,8 @@ export class Completeness {
   #incomingSnapshotIndex = 0;
   /** An upper bound for the index of the last entry that enables authentication, or 0 if there is no such entry. */
   #authEnableIndex = 0;
+  /** The same for the last entry that changes authentication, a user or a role. */
+  #authChangeIndex = 0;
   /** The time in ms since which no leader has answered, or null while a leader answers. */
   #leaderlessSince: number | null = null;
   #isComplete = false;
@@ -61,24 +63,34 @@ export class Completeness {
   }
 
   /**
-   * Whether permissions may be checked against the state. False if the state is incomplete, or if an entry that enables
-   * authentication is still unapplied: the node's files may then already contain protected data.
+   * Whether permissions may be checked against the state. False if the state is incomplete, or if an unapplied entry
+   * may take rights away. That entry may be acknowledged already: a node learns late of a commit, and can forget it in
+   * a crash.
    */
   get knowsRights(): boolean {
     const { auth, appliedIndex } = this.#applier.store;
-    return this.#isComplete && (auth.enabled || appliedIndex >= this.#authEnableIndex);
+    const neededIndex = auth.enabled ? this.#authChangeIndex : this.#authEnableIndex;
+    return this.#isComplete && appliedIndex >= neededIndex;
   }
 
-  /** Whether authentication is known to be disabled. Only then may a logged event name a key. */
+  /** Whether requests need a login, or undefined if this node cannot tell. */
+  get isAuthEnabled(): boolean | undefined {
+    if (this.#isComplete && this.#applier.store.auth.enabled) return true;
+    return this.knowsRights ? false : undefined;
+  }
+
+  /** Whether authentication is known to be disabled. Only then may an event name a key. */
   get isOpenToAll(): boolean {
-    return this.knowsRights && !this.#applier.store.auth.enabled;
+    return this.isAuthEnabled === false;
   }
 
   /** Call it for all entries that are appended to the log. The new entries may replace earlier entries. */
   onAppended(entries: readonly Entry[]): void {
     for (const { index, body } of entries) {
-      const enablesAuth = body.kind === 'command' && isCommand(body, 'enable-auth');
-      // An entry at or before `#authEnableIndex` has replaced the entry that enabled authentication.
+      const changesAuth = body.kind === 'command' && isCommand(body, 'auth');
+      const enablesAuth = changesAuth && isCommand(body, 'enable-auth');
+      // An entry at or before one of these indexes has replaced the entry there.
+      this.#authChangeIndex = changesAuth ? index : Math.min(this.#authChangeIndex, index - 1);
       this.#authEnableIndex = enablesAuth ? index : Math.min(this.#authEnableIndex, index - 1);
     }
   }

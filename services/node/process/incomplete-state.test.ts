@@ -13,6 +13,7 @@ import {
   type Reply,
   type Request,
 } from '#core/envelope/frames.js';
+import { feedEvent, phrase } from '#core/events/phrase.js';
 import { encodeCommand, SnapshotRestorer, type AuthChange } from '#core/kv/index.js';
 import { logIndex, nodeId, term, type Entry, type Message } from '#core/raft/index.js';
 import type { DiskRequest } from '#core/storage/index.js';
@@ -28,7 +29,7 @@ import { adminService } from './admin/admin-service.js';
 import { digest } from './digest.js';
 import { Observation } from './admin/observation.js';
 import { observerService } from './admin/observer-service.js';
-import { LOCAL_CONNECTION, Operators } from './admin/operators.js';
+import { awaitsChangeOfRights, LOCAL_CONNECTION, Operators } from './admin/operators.js';
 
 const TERM = term(1);
 const MEMBERSHIP = { voters: [1, 2].map(nodeId), learners: [] };
@@ -86,17 +87,20 @@ class Node {
   readonly written: DiskRequest[] = [];
   readonly reports: unknown[] = [];
   readonly audited: unknown[] = [];
+  lastFailure = '';
   readonly #operators: Operators;
   readonly #replies: Reply[] = [];
   readonly #sent: Message[] = [];
   #completed = 0;
   #now = 0;
 
-  /** It starts with a log up to `last`, which it knows to be committed up to `committed`. */
-  constructor(last: number, committed = last) {
+  /** It starts with a log up to `last`, which it knows to be committed up to `committed`. `tail` follows it. */
+  constructor(last: number, committed = last, tail: readonly string[] = []) {
     const harness = new StorageHarness(1);
     harness.start();
     if (last > 0) harness.storage.append(entries(0, last));
+    for (const [at, text] of tail.entries())
+      harness.storage.append(entries(last + at, last + at + 1, text));
     harness.storage.noteCommit(logIndex(committed));
     harness.settle();
     harness.kill();
@@ -201,8 +205,14 @@ class Node {
     const requests = asked.map((each, at) => ({ ...emptyRequest(at + 1, 0), ...each }));
     this.handle({ type: 'requests', connection: 7, isProxy: true, requests: asAdmitted(requests) });
     this.handle({ type: 'tick' });
+    this.lastFailure = this.#replies.at(-1)?.message ?? '';
     const replies = this.#replies.splice(0).filter(({ outcome }) => outcome === Outcome.ok);
     return asked.filter((_, at) => replies.some(({ id }) => id === at + 1));
+  }
+
+  /** Returns the outcomes of the replies that have come since `served`. */
+  takeOutcomes(): number[] {
+    return this.#replies.splice(0).map(({ outcome }) => outcome);
   }
 
   /** Calls a method for operators. Returns the status of its error, or its first response. */
@@ -210,6 +220,7 @@ class Node {
     const { replica } = this;
     const observed = { replica, peers: { connectedTo: () => true }, faultInjector: null };
     const observation = new Observation(1, () => observed as never);
+    observation.addLine(feedEvent('request', phrase('verbatim', { text: 'get k' })));
     const operators = this.#operators;
     const all = { ...observed, config: CONFIG, operators, observation, dataDirectory: 'missing' };
     const services = { ...adminService(all as never), ...observerService(all) };
@@ -224,11 +235,16 @@ class Node {
       call.on('error', ({ code }: { code: status }) => resolve(code));
       const handler = services[method as 'readFile'];
       handler(call as never, (error, response) => resolve(error?.code ?? response));
+      if (awaitsChangeOfRights(replica)) setImmediate(() => this.wait(2_000));
     }).finally(() => observation.close());
   }
 }
 
 const healthy = (): Node => new Node(20).follow(20);
+const withRoot = (): Node =>
+  healthy()
+    .follow(21, 21, authText('add-user', 'root'))
+    .follow(22, 22, authText('grant-role', 'root', 'root'));
 
 /** Each method that a node answers from its state, by its usual route and as a stale read. */
 const READS = ALL_METHODS.filter(({ route }) => route !== 'proxy' && route !== 'write').flatMap(
@@ -331,8 +347,38 @@ describe('while the log enables authentication and the state does not', () => {
     const node = healthy();
     const earlier = node.operate('listFiles');
     node.follow(21, 20, ENABLE).follow(25, 20);
-    expect(await earlier).toBe(status.UNAVAILABLE);
+    const waiting = setInterval(() => node.wait(100));
+    expect(await earlier.finally(() => clearInterval(waiting))).toBe(status.UNAVAILABLE);
     await expectNoRights(node);
+  });
+
+  test('a node that has restarted alone serves nothing', async () => {
+    const node = new Node(20, 20, [ENABLE]).wait(2 * LEADER_WAIT_MS);
+    expect(node.replica.completeness.reason).toBeNull();
+    expect(node.served(READS).map(({ name }) => name)).toEqual([]);
+    await expectNoRights(node);
+  });
+
+  test('a node without a leader says why it serves no stale read', () => {
+    const node = new Node(20, 20, [ENABLE]).wait(2 * LEADER_WAIT_MS);
+    node.served([STALE]);
+    expect(node.lastFailure).toContain('cannot check your rights');
+  });
+
+  test('a node shows no events, because they have keys', async () => {
+    const feeds = [healthy(), healthy().follow(21, 20, ENABLE)].map(
+      async (node) => ((await node.operate('observe')) as NodeReport).feed.length,
+    );
+    expect(await Promise.all(feeds)).toEqual([1, 0]);
+  });
+
+  test.each([
+    ['is served if the change is not committed', 22, Outcome.ok],
+    ['is refused if it is', 23, Outcome.refused],
+  ])('a stale read asks the leader, and %s', (_, committed, outcome) => {
+    const node = withRoot().follow(23, 22, ENABLE);
+    expect(node.served([STALE])).toEqual([]);
+    expect(node.follow(23, committed).follow(23, committed).takeOutcomes()).toEqual([outcome]);
   });
 
   test('a new leader opens no session', () => {
@@ -342,12 +388,28 @@ describe('while the log enables authentication and the state does not', () => {
   });
 });
 
+describe('while the log changes a user', () => {
+  const REVOKE = authText('revoke-role', 'eve', 'root');
+  const staleAs = (certificate: string) => [{ ...STALE, caller: { certificate } }];
+  const USERS = ['root', 'eve'].flatMap((user) => [
+    authText('add-user', user),
+    authText('grant-role', user, 'root'),
+  ]);
+
+  test.each([
+    ['does not serve the old rights', [...USERS, ENABLE, REVOKE], 25, 0],
+    ['serves the rights that are applied', [...USERS, ENABLE], 25, 1],
+    ['serves everybody if logins were never on', [...USERS, REVOKE], 24, 1],
+  ])('a node that has restarted alone %s', (_, tail, committed, count) => {
+    const node = new Node(20, committed, tail).wait(2 * LEADER_WAIT_MS);
+    expect(node.served(staleAs('eve'))).toHaveLength(count);
+    expect(node.replica.state().authEnabled).toBe(tail.includes(ENABLE));
+  });
+});
+
 test('the event of a write names its key only without users', () => {
   const showsKey = [undefined, ENABLE].map((text) => {
-    const node = healthy()
-      .follow(21, 21, authText('add-user', 'root'))
-      .follow(22, 22, authText('grant-role', 'root', 'root'))
-      .follow(23, 23, text);
+    const node = withRoot().follow(23, 23, text);
     // After a burst of entries, a node reports only summaries for some time.
     node.wait(30_000).follow(24, 24, '"put":{"key":"secret","value":"v"}');
     return JSON.stringify(node.reports).includes('secret');

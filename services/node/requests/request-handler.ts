@@ -209,13 +209,17 @@ export class RequestHandler {
   #serve(source: WriteSource, request: Request, context: RequestContext, now: number): void {
     const { connection } = source;
     const { kind } = request;
+    // Only the leader can tell whether an unapplied change of the rights is committed. So a stale read then asks it,
+    // and so does a watch, which skips that question only if it has a minimum revision.
+    const { knowsRights } = context.completeness;
     const rejection = this.#checkAvailability(kind === RequestKind.staleRead, context);
     if (rejection !== null) {
       this.replies.notDone(source, rejection.code, rejection.message);
     } else if (kind === RequestKind.read || kind === RequestKind.staleRead) {
-      this.reads.read(connection, request, kind === RequestKind.read, context, now);
+      this.reads.read(connection, request, kind === RequestKind.read || !knowsRights, context, now);
     } else if (kind === RequestKind.watch) {
-      this.reads.watch(connection, request, context, now);
+      const watch = knowsRights ? request : { ...request, minRevision: 0 };
+      this.reads.watch(connection, watch, context, now);
     } else if (kind === RequestKind.ping) {
       const evidence = request.takesEvidence === true ? context.giveLeaderEvidence() : undefined;
       if (context.leader !== null) this.replies.done(source, evidence);
@@ -235,12 +239,16 @@ export class RequestHandler {
    */
   #checkAvailability(
     isStaleRead: boolean,
-    { divergence, completeness, failure, stopping }: RequestContext,
+    { divergence, completeness, failure, leader, stopping }: RequestContext,
   ): { code: ErrorCode; message: string } | null {
     // The data of this node differs from that of the majority, so even a stale read could be wrong.
     if (divergence) return { code: 'stopping', message: divergence.message };
     if (isStaleRead && completeness.reason !== null) {
       const message = `${this.#name} does not have all data yet: ${completeness.reason}`;
+      return { code: 'no-leader', message };
+    }
+    if (isStaleRead && !completeness.knowsRights && (leader === null || failure !== null)) {
+      const message = `${this.#name} cannot check your rights: its log changes them, and no leader has confirmed that; start the other nodes.`;
       return { code: 'no-leader', message };
     }
     // A stale read needs no disk, so it is served even after a failure.

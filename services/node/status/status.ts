@@ -72,7 +72,7 @@ export function buildState(view: StatusView): NodeState {
     historyStartMs: store.compactedTimeMs ?? undefined,
     keys: store.keyCount,
     lastWriteMs: store.lastWriteMs ?? undefined,
-    authEnabled: health.completeness.knowsRights ? store.auth.enabled : undefined,
+    authEnabled: health.completeness.isAuthEnabled,
     dataLimitBytes: Number.isFinite(store.quota) ? store.quota : 0,
     timeout: describeTimeout(view),
     electionTimeoutMs: Math.ceil(estimateElectionMs(view)),

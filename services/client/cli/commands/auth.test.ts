@@ -1,3 +1,5 @@
+import type { NodeState } from '#core/envelope/frames.js';
+import { nodeState } from '#services/proxy/testing/bench.js';
 import { TestWorld } from '../testing/test-world.js';
 
 const world = new TestWorld();
@@ -11,4 +13,25 @@ test('root is not added if it could never log in', async () => {
   expect((await world.run('user', 'list')).out).not.toContain('root');
 
   expect(await world.run('user', 'add', 'app')).toMatchObject({ exit: 0 });
+});
+
+test.each<[string, Partial<NodeState>, boolean, RegExp]>([
+  ['has the change', { authEnabled: true }, true, /^$/],
+  ['is healthy, and a member of etcd', { authEnabled: undefined }, true, /^$/],
+  ['is down', { authEnabled: undefined }, false, /^warning: n2 does not have this change.*\n$/],
+  ['is behind', { authEnabled: false }, true, /^warning: n2 does not have this change.*\n$/],
+])('what auth enable says about a member that %s', async (_, state, connected, warning) => {
+  const own = new TestWorld();
+  const member = (id: number, changes: Partial<NodeState>) => {
+    const reported = nodeState(id, { leader: 1, ...changes });
+    return { state: reported, connected: true, address: 'a:1', silentMs: 0, reads: 0, writes: 0 };
+  };
+  const nodes = [member(1, { authEnabled: true }), { ...member(2, state), connected }];
+  own.cluster = { clusterId: 'c', servedBy: 'proxy', queued: 0, nodes };
+  const admin = await own.connect(['127.0.0.1:2379'], {});
+  await admin.auth.addUser('root', null);
+  const { exit, err } = await own.run('auth', 'enable');
+  await own.close();
+  expect(exit).toBe(0);
+  expect(err).toMatch(warning);
 });

@@ -1,6 +1,9 @@
 /** `relevo auth`, `relevo user` and `relevo role` manage logins and permissions, with the same model as etcd. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { STATE_INTERVAL_MS } from '#core/envelope/frames.js';
 import { toUtf8 } from '#runtime/text/encoding.js';
 import type { Access, Auth, KeySelector, Permission, WriteOptions } from '../../index.js';
+import { describeNode } from '../cluster/status-client.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
@@ -19,6 +22,9 @@ type Action = (context: ActionContext, ...args: string[]) => Promise<unknown>;
 
 /** These actions print their own output. After any other action, `runAction` prints OK. */
 const QUERIES: readonly Action[] = [showStatus, showUsers, showRoles];
+
+/** `auth enable` asks this often whether all members have the change. */
+const STATUS_ATTEMPTS = 10;
 
 const ACCESS_LEVELS: readonly Access[] = ['read', 'write', 'read-write'];
 
@@ -99,6 +105,31 @@ async function enable({ invocation, auth }: ActionContext, argument?: string): P
   await auth.enable(password, invocation.callOptions());
   if (password !== undefined)
     invocation.cli.onLogin?.({ name: 'root', password }, invocation.settings.endpoints);
+  for (const name of await findMembersWithoutLogins(invocation)) {
+    invocation.print.note(
+      `warning: ${name} does not have this change yet, so it may answer stale reads without a login; let it catch up with the leader, or remove it`,
+    );
+  }
+}
+
+/** Gives the members that run a moment to apply the change. Logins are enabled, so a failure is only a note. */
+async function findMembersWithoutLogins(invocation: Invocation): Promise<string[]> {
+  for (let attempt = 1; ; attempt++) {
+    const view = await invocation.status().catch(() => null);
+    if (view === null) {
+      invocation.print.note(
+        `warning: some members may lack this change; check them with: ${invocation.cli.command} cluster`,
+      );
+      return [];
+    }
+    // A node knows only the health of its peers, and so does a proxy in front of etcd.
+    const lacking = view.nodes.filter(
+      ({ state, problem }) => !(state?.authEnabled ?? problem === ''),
+    );
+    if (attempt === STATUS_ATTEMPTS || !lacking.some(({ connected }) => connected))
+      return lacking.map(describeNode);
+    await sleep(STATE_INTERVAL_MS);
+  }
 }
 
 async function addUser(context: ActionContext, name: string, argument?: string): Promise<void> {

@@ -16,7 +16,7 @@ import type { ReportDescription } from '../../status/report-text.js';
 import type { Peers } from '../peers/peers.js';
 import { callerOf } from '#runtime/rpc/caller.js';
 import { unaryError } from '#runtime/rpc/errors.js';
-import { findDenial } from './operators.js';
+import { awaitsChangeOfRights, findDenial } from './operators.js';
 import type { FaultInjector, NodeDisk } from '../environment.js';
 
 type ObserveCall = ServerWritableStream<ObserveRequest, NodeReport>;
@@ -155,17 +155,17 @@ export class Observation {
       call.emit('error', unaryError({ ...denial, outcome: 'refused' }));
       return;
     }
+    // The lines about requests have keys. They wait until this node knows who may see them.
+    const lineCount = awaitsChangeOfRights(replica) ? linesSent : this.#lineCount;
     const now = performance.now();
     const current = fingerprint(replica);
     const isUnchanged =
-      current === subscriber.lastFingerprint &&
-      unreported.size === 0 &&
-      linesSent === this.#lineCount;
+      current === subscriber.lastFingerprint && unreported.size === 0 && linesSent === lineCount;
     subscriber.sequence += 1;
     if (isUnchanged && now - subscriber.lastSentAt < IDLE_REPORT_EVERY_MS) return;
     subscriber.lastFingerprint = current;
     subscriber.lastSentAt = now;
-    subscriber.linesSent = this.#lineCount;
+    subscriber.linesSent = lineCount;
     subscriber.unreported = new Map();
     subscriber.isBufferFull = !call.write({
       sequence: subscriber.sequence,
@@ -173,7 +173,7 @@ export class Observation {
       // Log entries show keys and values, so the entries are left out while this node cannot check permissions.
       status: replica.status(now, replica.completeness.knowsRights ? entriesMax : 0),
       // The argument of `slice` is negative: it selects the newest lines, which this subscriber lacks.
-      feed: linesSent === this.#lineCount ? [] : this.#feedLines.slice(linesSent - this.#lineCount),
+      feed: linesSent === lineCount ? [] : this.#feedLines.slice(linesSent - this.#lineCount),
       sent: [...unreported.values()],
       faults: [...(faultInjector?.diskFaults() ?? [])],
       cutTo: [...(faultInjector?.cuts() ?? [])],

@@ -50,11 +50,12 @@ export class Operators {
   async authorize(call: OperatorCall, purpose: Purpose): Promise<UnaryError | null> {
     const caller = callerOf(call);
     // The login or the role may be newer than this node's state.
-    if (findDenial(this.#replica, caller, purpose) !== null) await this.#catchUp(caller);
+    if (awaitsChangeOfRights(this.#replica) || findDenial(this.#replica, caller, purpose) !== null)
+      await this.#catchUp(caller);
     if (caller.token !== undefined) this.#handle({ type: 'login-used', token: caller.token });
     const { knowsRights, reason } = this.#replica.completeness;
     if (!knowsRights && !LENIENT_PURPOSES.includes(purpose)) {
-      const message = `this node does not know your rights yet: ${reason ?? 'it is enabling authentication.'} Try again, or ask another node.`;
+      const message = `this node does not know your rights yet: ${reason ?? 'its log changes them, and no leader has confirmed that.'} Try again, or ask another node.`;
       return unaryError({ code: 'no-leader', outcome: 'not-done', message });
     }
     const denial = findDenial(this.#replica, caller, purpose);
@@ -110,4 +111,9 @@ export function findDenial(
 ): Refused | null {
   const user = identifyUser(caller, store.auth, { digest });
   return store.authorizeRead({ kind: 'check-rights', purpose }, user);
+}
+
+/** Whether the state is complete, but an unapplied entry may take rights away. */
+export function awaitsChangeOfRights({ completeness }: Pick<Replica, 'completeness'>): boolean {
+  return completeness.reason === null && !completeness.knowsRights;
 }

@@ -79,6 +79,8 @@ export const ERRORS = {
    * A watch or a long range can't continue, because the cluster no longer has the history in which the request began.
    */
   'cluster-replaced': refused('failedPrecondition'),
+  /** The cluster has gone back in time, and the proxy serves no keys until it is restarted. */
+  'writes-lost': refused('failedPrecondition'),
 
   // Limits.
   overloaded: notDone('resourceExhausted', 'too many requests'),

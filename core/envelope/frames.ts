@@ -405,6 +405,9 @@ export function hidesEarlierAttempt(
   // Limits are also checked before the lookup, and the earlier attempt may have met a process with higher limits.
   if (reply.code === 'too-large' || reply.code === 'too-many-operations') return true;
 
+  // The proxy gives this refusal without asking a node.
+  if (reply.code === 'writes-lost') return true;
+
   // A proxy needs no login for its own session.
   return inProxySession !== true && needsLogin(reply);
 }

@@ -174,6 +174,8 @@ export const ENGLISH = {
   'sees-no-leader':
     'has seen no leader for longer than an election takes · clients may try another proxy',
   'serves-again': 'withdraws its advice to try another proxy',
+  'writes-lost':
+    'the cluster has lost writes: it answered at revision {revision} after it had committed revision {committed}, so the proxy serves no keys · keep all data directories, and see docs/runbooks.md#writes-lost',
 
   // The proxy: routes and the queue.
   'leader-known': '#{leader} leads in term {term}, and gets the writes',

@@ -36,6 +36,7 @@ const LEVEL_OF_CODE: Partial<Record<Code, LogLevel>> = {
   'leader-unreachable': 'warn',
   'reaches-no-node': 'warn',
   'sees-no-leader': 'warn',
+  'writes-lost': 'error',
   'request-slow': 'warn',
   'request-not-done': 'warn',
   'request-unknown': 'warn',

@@ -148,7 +148,7 @@ export class Replica {
 
   #now = 0;
   #hasMoreWork = false;
-  #hasPublishedAuthOff = false;
+  #hasPublishedAuthOn = false;
 
   constructor(config: ReplicaConfig, recovered: RecoveredReplica, ports: Ports) {
     const { identity } = recovered;
@@ -736,9 +736,10 @@ export class Replica {
 
   #sendReplies(): void {
     this.#work.countReplies(this.#requests.replies.units);
-    // Proxies log keys while authentication is disabled. So the proxies must learn that authentication is now enabled
-    // before they get the next reply.
-    if (this.#hasPublishedAuthOff && this.store.auth.enabled) this.#publish();
+    // Proxies log keys, and let every node answer stale reads, while authentication is disabled. So the proxies must
+    // learn that authentication is now enabled before they get the next reply.
+    if (!this.#hasPublishedAuthOn && this.#health.completeness.isAuthEnabled === true)
+      this.#publish();
     this.#requests.endEvent(this.#now);
   }
 
@@ -764,7 +765,7 @@ export class Replica {
 
   #publish(): void {
     const state = this.state();
-    this.#hasPublishedAuthOff = state.authEnabled === false;
+    this.#hasPublishedAuthOn = state.authEnabled === true;
     this.#ports.network.publish(state);
   }
 

@@ -36,6 +36,8 @@ export class TrackedNode implements RouterNodeView {
   readonly timeout: NodeTimeout;
   readonly requests: InFlightRequests;
   connected = false;
+  /** From the greeting of the last connection. */
+  clusterId = '';
   state: NodeState | null = null;
   lastMessageAt: number | null = null;
   /** Whether the node was connected and within its timeout at the last `Health.checkNodes`. */
@@ -103,6 +105,7 @@ export class TrackedNode implements RouterNodeView {
 
   connect(welcome: Welcome, now: number): void {
     this.connected = true;
+    this.clusterId = welcome.clusterId;
     this.isAlive = true;
     this.isSuspected = false;
     this.hasStalledReads = false;

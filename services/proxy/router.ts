@@ -119,6 +119,7 @@ export class Router {
       failovers: this.#failovers.count,
       lastFailover: this.#failovers.last,
       lastHold: this.#holds.last,
+      writesLost: this.#dispatcher.lostWrites.refusal,
     };
   }
 
@@ -239,6 +240,7 @@ export class Router {
     if (!node.connected) return;
     node.recordState(state, now);
     this.#dispatcher.monotonicReads.recordState(state);
+    this.#dispatcher.lostWrites.recordState(node);
     this.#failovers.recordState(node.id, state, node.requests.writesWaitingSince, now);
     if (state.leader !== 0 && state.term > this.#electedTerm) this.#recordElection(state.term);
     this.#reroute(now);

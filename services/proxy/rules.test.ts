@@ -200,6 +200,18 @@ const CASES: readonly {
     broken: 1,
   },
   {
+    rule: 'provesLostWrites',
+    scenario: (bench) => {
+      bench.state(2, { leader: 1, origin: 5, revision: 9 });
+      bench.request(CLIENT, read(1));
+      answer(bench, 2, { payload: encode(RangeResponse, { header: { revision: 8 } }) });
+      return bench.takeAnswers(CLIENT).map(({ code }) => code);
+    },
+    kept: ['writes-lost'],
+    mutant: { provesLostWrites: () => false },
+    broken: [''],
+  },
+  {
     rule: 'mayQueue',
     scenario: (bench) => {
       bench.handle({ type: 'node-lost', node: 1 });

@@ -50,6 +50,10 @@ export const ROUTER_RULES = Object.freeze({
   /** The answer to a stale read is too old if the proxy knew a newer revision when the read arrived. */
   isTooOld: (revision: number, knownRevision: number): boolean => revision < knownRevision,
 
+  /** A linearizable read must reach the revision that was committed when it was sent (requests/lost-writes.ts). */
+  provesLostWrites: (revision: number, committedRevision: number): boolean =>
+    revision < committedRevision,
+
   /** "Not done" describes only the last attempt. It becomes "unknown" if an earlier one may have applied a write. */
   isUnknownAfterNotDone: (kind: number, mayHaveHappened: boolean): boolean =>
     mayHaveHappened && kind === RequestKind.write,

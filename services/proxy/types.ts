@@ -195,6 +195,8 @@ export type RouterReport =
       readonly detail: string;
     }
   | HoldReport
+  /** The cluster has gone back in time (requests/lost-writes.ts). */
+  | { readonly type: 'writes-lost'; readonly phrase: Phrase }
   /** The result of a request, or a summary of many (events/request-events.ts). */
   | { readonly type: 'request' | 'routine'; readonly phrase: Phrase };
 
@@ -243,4 +245,6 @@ export interface RouterView {
   readonly failovers: number;
   readonly lastFailover: MeasuredFailover | null;
   readonly lastHold: Hold | null;
+  /** Why the proxy serves no keys (requests/lost-writes.ts), or null while it does. */
+  readonly writesLost: string | null;
 }

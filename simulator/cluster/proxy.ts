@@ -10,6 +10,7 @@ import { decode } from '#core/protobuf/index.js';
 import { Position } from '#proto/generated/messages.js';
 import { ApiServer } from './etcd-api/server.js';
 import { checkRouting, QUEUE_REQUESTS_AT_ONCE } from './invariants/bounded-routing.js';
+import { PropertyBroken } from './invariants/broken.js';
 import { JudgedRouter } from './invariants/decisions/judged-router.js';
 import { FinishedCalls } from './invariants/finished-calls.js';
 import { MonotonicReads } from './invariants/monotonic-reads.js';
@@ -46,6 +47,13 @@ export class SimulatedProxy extends Process {
   shutdown = this.createShutdown();
   /** One check for each time that the process has run. */
   readonly readChecks: MonotonicReads[] = [];
+  /** The first answer that the router took for proof of lost writes, in any run of the process. */
+  lossAlarm: string | null = null;
+  /**
+   * Whether the router acts on that proof. Otherwise it passes the old answer on, so that a lesson or a checker shows
+   * which rule a mutant has broken.
+   */
+  refusesAfterLoss = false;
   /** Called when the proxy has no memory for a watch that resumes. Such a watch retries until it gets memory. */
   onResumeRefused: (() => void) | null = null;
   /** The requests of the router's current event. The router refuses a watch in the event that brings it. */
@@ -176,7 +184,7 @@ export class SimulatedProxy extends Process {
 
   protected boot(): void {
     const { plan } = this.world;
-    const rules = this.world.rules.router ?? ROUTER_RULES;
+    const rules = this.recordingAlarms(this.world.rules.router ?? ROUTER_RULES);
     const memory = new ClientMemory(plan.floodsLongReads === true ? WATCH_MEMORY_BYTES : Infinity);
     const readCheck = new MonotonicReads();
     this.readChecks.push(readCheck);
@@ -220,6 +228,23 @@ export class SimulatedProxy extends Process {
     if (plan.etcdClients !== undefined || plan.hasUsers === true)
       this.api = this.makeApi(this.streams);
     for (const link of this.links) this.dial(link);
+  }
+
+  /** Call it unless a majority of the disks may have lost entries. */
+  checkNoLossAlarm(): void {
+    if (this.lossAlarm !== null)
+      throw new PropertyBroken('no false alarm', `${this.name}: ${this.lossAlarm}`);
+  }
+
+  private recordingAlarms(rules: typeof ROUTER_RULES): typeof ROUTER_RULES {
+    return {
+      ...rules,
+      provesLostWrites: (revision, committed) => {
+        if (!rules.provesLostWrites(revision, committed)) return false;
+        this.lossAlarm ??= `it takes revision ${revision} after ${committed} for a loss of writes`;
+        return this.refusesAfterLoss;
+      },
+    };
   }
 
   /** An operator keeps NODES up to date: it lists the nodes that are in service. */

@@ -154,6 +154,7 @@ function checkHistory(world: World): Verification {
     for (const { violation } of readChecks)
       if (violation !== null) throw new PropertyBroken('monotonic reads', `${name}: ${violation}`);
   }
+  for (const proxy of world.proxies) proxy.checkNoLossAlarm();
   return verification;
 }
 

@@ -20,6 +20,7 @@ export const VIEW: RouterView = {
   failovers: 0,
   lastFailover: null,
   lastHold: null,
+  writesLost: null,
   served: emptyMetrics(),
 };
 

@@ -117,6 +117,10 @@ export const REQUEST_EVENT_TEXTS = {
     'retira su consejo de probar otro proxy',
     'retire son conseil d’essayer un autre proxy',
   ],
+  'writes-lost': [
+    'el clúster ha perdido escrituras: respondió en la revisión {revision} tras confirmar la revisión {committed}, así que el proxy no sirve claves · conserva todos los directorios de datos, y consulta docs/runbooks.md#writes-lost',
+    'le cluster a perdu des écritures : il a répondu à la révision {revision} après avoir validé la révision {committed}, donc le proxy ne sert plus de clés · gardez tous les répertoires de données, et consultez docs/runbooks.md#writes-lost',
+  ],
 
   // The proxy: routes and the queue.
   'leader-known': [

@@ -37,6 +37,12 @@ groups:
         annotations:
           summary: 'The data on {{ $labels.node }} differs from that on other nodes of {{ $labels.job }}'
           action: 'Run `relevo cluster`, and follow docs/runbooks.md#state-differs.'
+      - alert: RelevoWritesLost
+        expr: relevo_cluster_writes_lost == 1
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.job }} has lost acknowledged writes, so {{ $labels.proxy }} serves no keys'
+          action: 'Keep all data directories, and follow docs/runbooks.md#writes-lost. A restart of the proxy accepts the loss.'
       - alert: RelevoUnreadableText
         expr: increase(relevo_unreadable_commands_total[10m]) > 0 or increase(relevo_snapshots_failed_total[10m]) > 0
         labels: { severity: warn }

@@ -190,6 +190,21 @@ tests:
               summary: 'The data on cy differs from that on other nodes of relevo'
               action: 'Run `relevo cluster`, and follow docs/runbooks.md#state-differs.'
       - { eval_time: 11m, alertname: RelevoStateDiffers }
+  - name: one proxy finds that the cluster has gone back in time, and is restarted
+    interval: 1m
+    input_series:
+      - { series: 'relevo_cluster_writes_lost{job="relevo",proxy="p1"}', values: '0x4 1x5 0x10' }
+      - { series: 'relevo_cluster_writes_lost{job="relevo",proxy="p2"}', values: '0x20' }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: RelevoWritesLost }
+      - eval_time: 5m
+        alertname: RelevoWritesLost
+        exp_alerts:
+          - exp_labels: { severity: page, job: relevo, proxy: p1 }
+            exp_annotations:
+              summary: 'relevo has lost acknowledged writes, so p1 serves no keys'
+              action: 'Keep all data directories, and follow docs/runbooks.md#writes-lost. A restart of the proxy accepts the loss.'
+      - { eval_time: 11m, alertname: RelevoWritesLost }
   - name: a command and a snapshot that could not have been read
     interval: 1m
     input_series:

@@ -2,6 +2,7 @@
  * The one definition of a cluster's health: which nodes are healthy, which of them count towards the majority that
  * writes need, and how many more may fail. Commands, readiness, metrics, alerts and the dashboard all use it.
  */
+import { reasonOf } from '#core/api/messages.js';
 import type { ClusterResponse, NodeView } from '#proto/generated/relevo/v1/admin.js';
 import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import type { ClusterHealth } from '#proto/generated/relevo/v1/status.js';
@@ -92,7 +93,9 @@ export function healthText({
   voters,
   votersCounted,
   failuresTolerated,
+  writesLost,
 }: ClusterHealth): string {
+  if (writesLost !== undefined) return `unavailable: ${reasonOf(writesLost)}`;
   const counted = `${votersCounted} of ${voters} voters are healthy`;
   if (!serves) return `unavailable: ${counted}; writes need a leader and a majority`;
   if (failuresTolerated > 0)

@@ -10,6 +10,7 @@ import {
   emptyRequest,
   Outcome,
   RequestKind,
+  type NodeState,
   type Reply,
   type Request,
 } from '#core/envelope/frames.js';
@@ -86,6 +87,7 @@ class Node {
   /** All that it has written. */
   readonly written: DiskRequest[] = [];
   readonly reports: unknown[] = [];
+  readonly published: NodeState[] = [];
   readonly audited: unknown[] = [];
   lastFailure = '';
   readonly #operators: Operators;
@@ -118,7 +120,7 @@ class Node {
               ? this.#operators.onReplies(replies)
               : this.#replies.push(...replies),
           unread: () => 0,
-          publish: () => undefined,
+          publish: (state) => this.published.push(state),
         },
         digest,
         report: (report) => this.reports.push(report),
@@ -379,6 +381,16 @@ describe('while the log enables authentication and the state does not', () => {
     const node = withRoot().follow(23, 22, ENABLE);
     expect(node.served([STALE])).toEqual([]);
     expect(node.follow(23, committed).follow(23, committed).takeOutcomes()).toEqual([outcome]);
+  });
+
+  test('a node tells the proxies as soon as it has applied the change', () => {
+    const node = withRoot().follow(23, 22, ENABLE).follow(23, 22);
+    node.saysReady();
+    node.hear({ type: 'heartbeat-request', term: TERM, commitIndex: logIndex(23), round: 0 });
+    expect(node.published.slice(-2).map(({ authEnabled }) => authEnabled)).toEqual([
+      undefined,
+      true,
+    ]);
   });
 
   test('a new leader opens no session', () => {

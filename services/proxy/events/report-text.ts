@@ -31,6 +31,7 @@ function toPhrase(report: RouterReport): Phrase {
   switch (report.type) {
     case 'request':
     case 'routine':
+    case 'writes-lost':
       return report.phrase;
     case 'health': {
       const { node, health, detail } = report;

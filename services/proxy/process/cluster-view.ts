@@ -17,7 +17,7 @@ import type { RouterView } from '../types.js';
 export function clusterView(
   servedBy: string,
   backend: BackendStatus,
-  { nodes, queued, lastFailover }: RouterView,
+  { nodes, queued, lastFailover, writesLost }: RouterView,
   ownWarning: CertificateWarning | undefined,
 ): ClusterView {
   const now = performance.now();
@@ -43,8 +43,11 @@ export function clusterView(
   const warnings = nodes.map(({ connected, state }) =>
     connected ? state?.certificateWarning : undefined,
   );
+  const { nodes: evaluated, health } = evaluateHealth(nodeViews);
   return {
-    ...evaluateHealth(nodeViews),
+    nodes: evaluated,
+    health:
+      writesLost === null ? health : { ...health, serves: false, failuresTolerated: 0, writesLost },
     clusterId: backend.clusterId,
     queued,
     servedBy,

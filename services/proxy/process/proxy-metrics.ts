@@ -83,6 +83,11 @@ function addHealthMetrics(metrics: Metrics, clusterView: () => ClusterView): voi
     () => (clusterView().health.serves ? 1 : 0),
   );
   metrics.gauge(
+    'relevo_cluster_writes_lost',
+    '1 if the cluster has gone back in time, so that this proxy serves no keys; otherwise 0.',
+    () => (clusterView().health.writesLost === undefined ? 0 : 1),
+  );
+  metrics.gauge(
     'relevo_cluster_voters',
     'Number of voting nodes, including nodes that are down.',
     () => clusterView().health.voters,

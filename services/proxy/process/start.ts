@@ -262,6 +262,7 @@ export class RunningProxy {
     if (this.#shutdown.hasBegun) return 'the proxy is stopping';
     const { health, conflict } = this.#clusterView();
     if (health.serves) return null;
+    if (health.writesLost !== undefined) return health.writesLost;
     if (conflict !== undefined) return 'the nodes belong to two clusters; run: relevo doctor';
     const now = performance.now();
     const reachesNode = this.view().nodes.some(

@@ -10,6 +10,7 @@
  */
 import { restateAsUnknown } from '#core/api/messages.js';
 import {
+  failure,
   hidesEarlierAttempt,
   Outcome,
   RequestKind,
@@ -27,7 +28,8 @@ import type { RouterClient, Report, RetryReason, RouterConfig, RouterWork } from
 import type { ClientCalls } from './client-calls.js';
 import * as replies from './error-replies.js';
 import { exceedsLossLimit, mustWaitForMajority } from './lost-attempts.js';
-import { MonotonicReads } from './monotonic-reads.js';
+import { LostWrites } from './lost-writes.js';
+import { MonotonicReads, readRevision } from './monotonic-reads.js';
 import { ParallelReads, type HeldReply } from './parallel-reads.js';
 import { ClientLink, PendingRequest, copyWithId } from './pending-request.js';
 import { classifyRequest, isIdempotent, type RequestType } from './request-type.js';
@@ -64,6 +66,7 @@ export class Dispatcher {
   readonly counters = { resends: 0, timedOut: 0, parallelReads: 0, readIndexReads: 0 };
   /** The error text for requests while the proxy serves neither of two clusters, or else null. */
   twoClustersRefusal: string | null = null;
+  readonly lostWrites: LostWrites;
   readonly monotonicReads: MonotonicReads;
   readonly parallelReads: ParallelReads;
   readonly #config: RouterConfig;
@@ -84,6 +87,7 @@ export class Dispatcher {
     work: RouterWork,
     report: Report,
   ) {
+    this.lostWrites = new LostWrites(rules, report);
     this.monotonicReads = new MonotonicReads(rules, parts);
     this.parallelReads = new ParallelReads(config, rules, parts.writes);
     this.#config = config;
@@ -121,8 +125,10 @@ export class Dispatcher {
     }
   }
 
-  /** A client may turn to the nodes if this proxy is stopping or cut off, but not if it refuses to choose a cluster. */
+  /** A client may turn to the nodes if this proxy is stopping or cut off, but not if it refuses the cluster. */
   #answerPing(id: number): Reply {
+    const { refusal } = this.lostWrites;
+    if (refusal !== null) return failure(id, Outcome.refused, 'writes-lost', refusal);
     if (this.twoClustersRefusal !== null) return replies.twoClusters(id, this.twoClustersRefusal);
     if (this.#clients.refuses !== 'nobody') return replies.stopping(id);
     return replies.pong(id, this.#parts.health.isCutOff);
@@ -185,6 +191,8 @@ export class Dispatcher {
   processWaiting(now: number): boolean {
     for (const held of this.parallelReads.takeDecided(now)) this.#endParallelRead(held, now);
 
+    if (this.lostWrites.refusal !== null) this.#refuseOpenRequests(now);
+
     const isStopping = this.#clients.refuses === 'everybody';
     const isRefusing = isStopping || this.twoClustersRefusal !== null;
     const hasMoreToReject = isRefusing && this.#rejectUnsent(now);
@@ -234,11 +242,31 @@ export class Dispatcher {
 
   #findRefusal(pending: PendingRequest, mustWait: boolean, now: number): Reply | null {
     const { kind, session } = pending.request;
+    const loss = this.#findLossRefusal(pending);
+    if (loss !== null) return loss;
     // In production, each request may wait in the queue. An exercise replaces this rule.
     if (mustWait && !this.#rules.mayQueue(kind, session))
       return replies.timedOut(pending, /* hasLeader */ false, this.#parts.health, this.#config);
     const refusal = this.#clients.checkLimits(pending, now);
     return refusal ?? (pending.isWatch ? this.#clients.reserveWatch(pending) : null);
+  }
+
+  #findLossRefusal(pending: PendingRequest): Reply | null {
+    const { refusal } = this.lostWrites;
+    if (refusal === null || !this.lostWrites.refuses(pending.request)) return null;
+    return replies.writesLost(pending, refusal);
+  }
+
+  /** Ends the watches, the reads and the queue. A write in flight gets the reply of its node, which has its outcome. */
+  #refuseOpenRequests(now: number): void {
+    const { queue, health } = this.#parts;
+    const sent = health.nodes.flatMap(({ requests }) => requests.calls.open.values());
+    for (const pending of [...queue.requests, ...sent.filter(({ type }) => type !== 'write')]) {
+      const refusal = pending.isSettled ? null : this.#findLossRefusal(pending);
+      if (refusal === null) continue;
+      this.#clients.settle(pending, refusal, now);
+      this.#abandon(pending);
+    }
   }
 
   #createPending(
@@ -293,6 +321,7 @@ export class Dispatcher {
     this.#work.sent += 1;
     this.#work.bytes += pending.bytes;
 
+    pending.committedRevision = this.lostWrites.committedRevisionAt(node);
     pending.ping = this.parallelReads.pingFor(pending, node, now);
     node.requests.add(pending, now, this.#rules.nextAttemptId);
   }
@@ -359,14 +388,26 @@ export class Dispatcher {
     // Any other request keeps its place at the node until its result or its first message arrives.
   }
 
+  /**
+   * Records the revision of a reply, and returns whether the client may get that reply. If not, the request belongs in
+   * the queue: as a linearizable read, or to be refused.
+   */
+  #accept(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): boolean {
+    const revision = readRevision(reply, pending.isWatch);
+    if (revision !== null) this.lostWrites.recordReply(node, pending, reply, revision);
+    if (pending.type !== 'write' && this.lostWrites.refuses(pending.request)) return false;
+    return this.monotonicReads.accept(pending, reply, revision, now);
+  }
+
   #receiveStreamMessage(
-    { requests }: TrackedNode,
+    node: TrackedNode,
     pending: PendingRequest,
     reply: Reply,
     now: number,
   ): void {
+    const { requests } = node;
     requests.recordStreamMessage(pending, now);
-    if (pending.isSettled || !this.monotonicReads.accept(pending, reply, now)) {
+    if (pending.isSettled || !this.#accept(node, pending, reply, now)) {
       requests.withdraw(pending);
       if (!pending.isSettled) this.#enqueue(pending, now);
       return;
@@ -401,8 +442,8 @@ export class Dispatcher {
 
   /** Gives the result of an attempt to the client, unless there is one of three reasons for a retry. */
   #settleOrRetry(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): void {
-    // 1. A stale read has met a node that is behind. `accept` then turns it into a linearizable read.
-    const isRecentEnough = this.monotonicReads.accept(pending, reply, now);
+    // 1. A read has met a node that is behind, or a cluster that has gone back in time.
+    const isRecentEnough = this.#accept(node, pending, reply, now);
     if (!isRecentEnough) {
       this.#enqueue(pending, now);
       return;

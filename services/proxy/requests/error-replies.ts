@@ -2,6 +2,7 @@
  * The error replies of the router: which errors of a node it retries, and which errors it gives itself when a limit is
  * reached or no node answers. Each reply has an outcome, which tells the client whether a retry is safe.
  */
+import { restateAsUnknown } from '#core/api/messages.js';
 import {
   emptyReply,
   Outcome,
@@ -117,6 +118,13 @@ export function stopping(id: number): Reply {
 
 export function twoClusters(id: number, text: string): Reply {
   return failure(id, Outcome.notDone, 'two-clusters', text);
+}
+
+/** The outcome is `unknown` for a write that was already sent. No client retries either outcome with this code. */
+export function writesLost({ request, mayHaveHappened }: PendingRequest, text: string): Reply {
+  const refusal = failure(request.id, Outcome.refused, 'writes-lost', text);
+  if (!mayHaveHappened || isIdempotent(request)) return refusal;
+  return { ...refusal, outcome: Outcome.unknown, message: restateAsUnknown(refusal) };
 }
 
 export function cancelled(pending: PendingRequest): Reply {

@@ -74,9 +74,8 @@ export class MonotonicReads {
    * Records the revision of a node's reply, and returns whether the client may get that reply. If not, `pending` has
    * become a linearizable read, which the caller must send again.
    */
-  accept(pending: PendingRequest, reply: Reply, now: number): boolean {
+  accept(pending: PendingRequest, reply: Reply, revision: number | null, now: number): boolean {
     const { type, request, position, knownRevision } = pending;
-    const revision = readRevision(reply, pending.isWatch);
     if (revision !== null && revision > this.#newestRevision) this.#newestRevision = revision;
     // A range that continues at a position has the revision of its first message.
     if (type !== 'stale' || position !== undefined || !READS_OF_KEYS.includes(request.method))
@@ -128,7 +127,7 @@ export class MonotonicReads {
 }
 
 /** Returns the revision that the node had reached, or null if the reply does not tell. */
-function readRevision({ payload, position }: Reply, isWatch: boolean): number | null {
+export function readRevision({ payload, position }: Reply, isWatch: boolean): number | null {
   try {
     // The header of a watch that begins at a future revision is in the future too.
     if (isWatch) return decodeViews(Position, position).seenRevision;

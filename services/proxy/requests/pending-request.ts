@@ -117,6 +117,8 @@ export class PendingRequest implements OutgoingCall {
   waitingSince = 0;
   /** When the current attempt was sent. */
   sentAt = 0;
+  /** The newest revision that the proxy knew to be committed then (lost-writes.ts). */
+  committedRevision = 0;
   /** The node of the current attempt. It is null while the request waits in the proxy. */
   node: AssignedNode | null = null;
   /** The id of the current attempt. Each attempt has its own id, so that replies to earlier attempts are ignored. */

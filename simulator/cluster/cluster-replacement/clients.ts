@@ -51,7 +51,7 @@ export class Beliefs {
 
 /**
  * As the library: it has a session, and loses its lock with its lease or with its watch.
- * It also writes the watched key.
+ * It also writes and reads the watched key.
  */
 export class LibraryClient extends ClientProcess {
   readonly beliefs = new Beliefs();
@@ -82,6 +82,7 @@ export class LibraryClient extends ClientProcess {
     if (!this.isWriting) return;
     const value = `${this.name}.${this.nextId}`;
     this.call(encodeRequest('Put', { key: WATCHED_KEY, value }), () => this.acknowledgedWrites++);
+    this.call(encodeRequest('Range', { key: WATCHED_KEY }), () => undefined);
     this.after(this.random.exponential(WRITE_PAUSE_MS), () => this.write());
   }
 

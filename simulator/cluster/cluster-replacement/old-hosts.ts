@@ -84,6 +84,7 @@ class OldHostsWorld extends Simulation<never> {
       process.start();
     }
     if (this.run(this.now + PHASE_MS, this.servesOldCluster)) return complaint;
+    this.proxy.checkNoLossAlarm();
     const before = this.client.acknowledgedWrites;
     const isServed = this.run(this.now + PHASE_MS, () => this.client.acknowledgedWrites > before);
     return isServed === (expected === 'served') ? null : `writes are not ${expected} after ${what}`;

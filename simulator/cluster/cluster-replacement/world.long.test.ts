@@ -12,6 +12,18 @@ describe.each(REPLACEMENTS)('%s behind clients with locks and watches', (how) =>
   });
 });
 
+describe.each([
+  ['restart', [2, 3]],
+  ['wipe', [0, 1]],
+  ['restore', [1, 2]],
+  ['older disks', [null, 1]],
+] as const)('what a proxy serves after %s, and after its own restart', (how, counts) => {
+  test.each(seeds(sized(1)))('seed %i', (seed) => {
+    const seen = new ReplacementWorld(seed).visitAfter(how);
+    expect(seen.map((names) => names && names.length)).toEqual(counts);
+  });
+});
+
 // The checks concern the clients, so one node is enough.
 test('without epochs, each of the checks fails for some seed', () => {
   const broken = new Set<string>();

@@ -48,6 +48,8 @@ export class ReplacementWorld extends Simulation<never> {
   private readonly library: LibraryClient[] = [];
   private readonly etcd: EtcdClient[] = [];
   private nextNumber = 0;
+  /** Whether the same cluster may have gone back in time. */
+  private mayHaveLostWrites = false;
 
   constructor(seed: number, fixed: Partial<Parameters> = {}, nodeCount?: number) {
     const random = new Random(seed);
@@ -84,6 +86,8 @@ export class ReplacementWorld extends Simulation<never> {
     const earlier = this.clients.map(({ beliefs }) => beliefs);
     this.checkNothingLost(earlier);
 
+    // Without epochs, a wiped cluster looks like the old one.
+    this.mayHaveLostWrites = how === 'older disks' || this.plan.hasEpochs !== true;
     for (const node of this.nodes) node.losePower();
     for (const client of this.etcd) client.isOfEarlierLife = how !== 'restart';
     // One client returns only when the new cluster has passed its revision.
@@ -98,11 +102,39 @@ export class ReplacementWorld extends Simulation<never> {
     this.failOver();
 
     for (const client of this.library) client.isWriting = false;
-    this.run(this.now + SETTLE_MS);
+    this.pass(SETTLE_MS);
     const all = this.clients.map(({ beliefs }) => beliefs);
     this.checkNothingLost(all.filter((each) => how === 'restart' || !earlier.includes(each)));
     this.check();
     return earlier;
+  }
+
+  /**
+   * Loses the write of a visitor, if the replacement does that. Returns the visitors whose writes each of two later
+   * visitors has seen, or null if it was refused. The proxy restarts between these two.
+   */
+  visitAfter(how: Replacement): (string[] | null)[] {
+    const visit = (): string[] | null => {
+      const visitor = this.addVisitor();
+      this.pass(2 * PHASE_MS);
+      return visitor.seen;
+    };
+    for (const proxy of this.proxies) proxy.refusesAfterLoss = true;
+    visit();
+    const replace = this.prepare(how);
+    visit();
+
+    this.mayHaveLostWrites = how === 'older disks';
+    for (const node of this.nodes) node.losePower();
+    for (const node of this.nodes) replace(node);
+    if (how !== 'restore') for (const node of this.nodes) node.start();
+    this.pass(PHASE_MS);
+    const before = visit();
+    for (const proxy of this.proxies) {
+      proxy.crash('is restarted');
+      proxy.start();
+    }
+    return [before, visit()];
   }
 
   backUp(): string[] {
@@ -144,6 +176,7 @@ export class ReplacementWorld extends Simulation<never> {
         if (node.replica?.raft.lastIndex === 0) this.look(node, node.replica.identity);
       }
       this.run(this.now + LOOK_EVERY_MS);
+      if (!this.mayHaveLostWrites) for (const proxy of this.proxies) proxy.checkNoLossAlarm();
     }
   }
 

@@ -14,7 +14,38 @@ const STOPS: Course = {
   },
 };
 
+/** Many writes and reads at a proxy, with retries after a lost answer. */
+const BUSY_PROXY: Course = {
+  nodes: 3,
+  kinds: ['break-streams', 'crash-leader'],
+  strikeEveryMs: 500,
+  fixed: {
+    ...COURSES.locks.fixed,
+    callersPerClient: 6,
+    thinkMs: 10,
+    directChance: 0,
+    sliceUnits: 10,
+    etcdClients: { callers: 2, inquirers: 2 },
+  },
+};
+
 export const PROXY_EDITS: readonly Edit[] = [
+  {
+    name: 'the proxy takes the answer to a retried write for a loss of writes',
+    file: 'services/proxy/requests/lost-writes.ts',
+    right: "pending.type === 'read' && isFirstMessage",
+    wrong: 'pending.request.kind === RequestKind.write',
+    symptom: 'no false alarm',
+    course: BUSY_PROXY,
+  },
+  {
+    name: 'the proxy takes a late answer for a loss of writes',
+    file: 'services/proxy/requests/lost-writes.ts',
+    right: 'const committed = pending.committedRevision;',
+    wrong: 'const committed = this.#committedRevision;',
+    symptom: 'no false alarm',
+    course: BUSY_PROXY,
+  },
   {
     name: 'the router never lowers the bytes of its queue',
     file: 'services/proxy/election-queue.ts',

@@ -18,7 +18,9 @@ const rules = worldRules(words.map(loadRules).reduce(merge));
 
 if (role === 'proxy') {
   const { runProxy } = await import('#services/proxy/process/run.js');
-  await runProxy([], rules.router);
+  const { ROUTER_RULES } = await import('#services/proxy/rules.js');
+  // A student must see the old value that a wrong rule returns, and not a refusal.
+  await runProxy([], { ...(rules.router ?? ROUTER_RULES), provesLostWrites: () => false });
 } else if (role !== 'check') {
   const { runBreakableNode } = await import('#services/node/process/faults/breakable-node.js');
   await runBreakableNode({ asksToLead: role === 'leader' }, rules);

@@ -259,6 +259,8 @@ export interface ClusterHealth {
   failuresTolerated: number;
   /** True while a node reports that its data differs from that of another one. */
   statesDiffer?: boolean | undefined;
+  /** Why the answering proxy serves no keys, if the cluster has gone back in time. `serves` is then false. */
+  writesLost?: string | undefined;
 }
 
 export interface MemberStatus {
@@ -2246,6 +2248,7 @@ function createBaseClusterHealth(): ClusterHealth {
     votersCounted: 0,
     failuresTolerated: 0,
     statesDiffer: undefined,
+    writesLost: undefined,
   };
 }
 
@@ -2265,6 +2268,9 @@ export const ClusterHealth: MessageFns<ClusterHealth> = {
     }
     if (message.statesDiffer !== undefined) {
       writer.uint32(40).bool(message.statesDiffer);
+    }
+    if (message.writesLost !== undefined) {
+      writer.uint32(50).string(message.writesLost);
     }
     return writer;
   },
@@ -2320,6 +2326,14 @@ export const ClusterHealth: MessageFns<ClusterHealth> = {
             }
 
             message.statesDiffer = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.writesLost = reader.string();
             continue;
           }
         }

@@ -47,7 +47,8 @@ function stopCommand({ nodeId, name, members, dataDirectory, processId }: NodeSt
 }
 
 /** Says what to do for a cluster that does not serve. Its running nodes have a problem too, but need no repair. */
-export function adviseOnOutage({ nodes }: ClusterView): string {
+export function adviseOnOutage({ nodes, health }: ClusterView): string {
+  if (health.writesLost !== undefined) return health.writesLost;
   const missing = nodes.filter(({ problem }) => problem === 'unreachable' || problem === 'silent');
   if (missing.length === 0) return `keep all data directories, and see ${RUNBOOK}`;
   const names = missing.map(({ state, address }) =>

@@ -79,6 +79,8 @@ export function checkHealth(view: ClusterView): Finding[] {
   // The problems of single nodes follow from the conflict, and their remedies could hit the wrong cluster.
   if (conflict !== undefined)
     return [badFinding('clusters', describeConflict(conflict).join('\n'), '')];
+  // The usual remedy for a node that has stopped could destroy the only copy of those writes.
+  if (health.writesLost !== undefined) return [badFinding('health', health.writesLost, '')];
 
   const exit = exitCodeForHealth(view);
   const isTolerable = exit === ExitCode.ok || exit === ExitCode.degraded;

@@ -165,6 +165,20 @@ test('only the requests that need a deletion wait for it', () => {
   expect([cluster.node(1).throttle.size, cluster.node(1).pendingProposals]).toEqual([1, 1]);
 });
 
+test.each(['Range', 'DeleteRange'] as const)(
+  'a call of %s does not wait behind other due keys',
+  (name) => {
+    // Each of these fills a batch.
+    const value = 'x'.repeat(300_000);
+    for (let at = 0; at < 40; at++) call('Modify', { key: `old/${at}`, value, ttlMs: 1 });
+    writeToken();
+    setClocks(DEADLINE_MS);
+
+    expect(call(name, PREFIX)()).toMatchObject(name === 'Range' ? { count: 0 } : { deleted: 0 });
+    expect(cluster.node(1).store.keyCount).toBeGreaterThan(0);
+  },
+);
+
 test('a read that waits ends if the deletion is lost, and the next leader has a slower clock', () => {
   writeToken();
   setClocks(DEADLINE_MS);
@@ -190,6 +204,23 @@ test("a write that waits ends if the leader's clock steps back", () => {
   setClocks(0);
   heal();
   expect(answer()).toMatchObject({ deleted: 1 });
+});
+
+test('a write that waits does not wait for keys that become due meanwhile', () => {
+  writeToken();
+  call('Modify', { key: 'token/2', value: '', ttlMs: 2 * DEADLINE_MS });
+  setClocks(DEADLINE_MS);
+  stopCommits();
+  call('DeleteRange', PREFIX);
+  expect(cluster.node(1).throttle.size).toBe(1);
+
+  // Only the first deletion is committed.
+  cluster.isolate();
+  cluster.settle(0);
+  stopCommits();
+  setClocks(2 * DEADLINE_MS);
+  cluster.settle();
+  expect(cluster.node(1).throttle.size).toBe(0);
 });
 
 test('a new leader adds no entry before a write if its log has no time to live', () => {

@@ -48,8 +48,8 @@ export const raftMessages: Arbitrary<Message> = fc.oneof(
   message('append-reply', { success: fc.constant(false), refusedIndex: indexes, hint: positions }),
   message('heartbeat-request', { commitIndex: indexes, round: small }),
   message('heartbeat-reply', { matchIndex: indexes, round: small }),
-  message('read-index-request', { id: small }),
-  message('read-index-reply', { id: small, index: fc.option(indexes) }),
+  message('read-index-request', { id: small, dueKeys: fc.array(fc.string()) }),
+  message('read-index-reply', { id: small, index: fc.option(indexes), timeMs: small }),
   message('snapshot-chunk', {
     snapshot: snapshots,
     offset: count(0),

@@ -46,6 +46,8 @@ const RAFT: readonly WithoutTerm<Message>[] = [
   { type: 'heartbeat-reply', round: 4, matchIndex: index, sentAtUs: 9 },
   { type: 'heartbeat-reply', round: 4, matchIndex: index, unready: true },
   { type: 'read-index-request', id: 4 },
+  { type: 'read-index-request', id: 4, dueKeys: ['token', '\0\xff'] },
+  { type: 'read-index-reply', id: 4, index, timeMs: 1.8e12 },
   { type: 'read-index-reply', id: 4, index },
   { type: 'read-index-reply', id: 4, index: logIndex(0) },
   { type: 'read-index-reply', id: 4, index: null },

@@ -29,7 +29,7 @@ export async function watch(program: Program): Promise<void> {
   program.followers.delete(hasAll);
 }
 
-/** Keeps a mirror. It resolves only if the mirror fails, because the client's `close` must stop it. */
+/** Keeps a mirror. It resolves only if the first read fails, because the client's `close` must stop it. */
 export async function mirror(program: Program): Promise<void> {
   const { client, world } = program;
   const copy = await program.call('mirror', program.timeoutMs, () => client.mirror(`${DATA}/`));
@@ -47,8 +47,10 @@ export async function mirror(program: Program): Promise<void> {
   });
 
   program.followers.add(hasAll);
-  const error = await new Promise<Error>((resolve) => copy.once('error', resolve));
-  program.followers.delete(hasAll);
-  // A login also fails if the administrator sets the password while it is checked.
-  program.check('a mirror outlives an outage', hasCode(error, 'login-failed'), error.message);
+  await new Promise<never>(() => {
+    // A login also fails if the administrator sets the password while it is checked. The mirror must still catch up.
+    copy.on('error', (error) =>
+      program.check('a mirror outlives an outage', hasCode(error, 'login-failed'), error.message),
+    );
+  });
 }

@@ -125,3 +125,25 @@ test('is stale while reads fail, and has caught up when it is fresh again', () =
     mirror.stop();
     expect(mirror.isStale).toBe(true);
   }));
+
+test.each(['permission-denied', 'not-authenticated', 'login-failed'])(
+  'reports %s once for each loss of its rights, and catches up when they return',
+  (code) =>
+    withSteppedClock(async () => {
+      const mirror = await relevo.mirror('app/');
+      const events: unknown[] = [];
+      mirror.on('error', (error) => events.push([error.message, mirror.isStale]));
+      mirror.on('fresh', () => events.push([mirror.get('a'), mirror.isStale]));
+      for (const value of ['2', '3']) {
+        const reads = jest.spyOn(relevo, 'range');
+        reads.mockRejectedValue(new RelevoError(code, 'refused', 'no rights'));
+        await new Promise((resolve) => setTimeout(resolve, 30_000));
+        await relevo.put('app/a', value);
+        reads.mockRestore();
+        await once(mirror, 'fresh');
+      }
+      const lost = ['no rights', true];
+      expect(events).toEqual([lost, ['2', false], lost, ['3', false]]);
+      mirror.stop();
+    }),
+);

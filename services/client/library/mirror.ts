@@ -14,6 +14,16 @@ import { decodeUtf8 } from './utf8.js';
 
 /** The pause before the keys are read again is random, because a restore ends the watches of all programs at once. */
 const REREAD_PAUSE_MS_MAX = 500;
+/** The further pause without rights. Each attempt adds a line to the audit log, and may be a failed login. */
+const REFUSED_PAUSE_MS = 3_000;
+
+/** An administrator can end each of these errors, by granting a right, adding the user, or disabling logins. */
+const LOST_RIGHTS_CODES: ReadonlySet<string> = new Set([
+  'permission-denied',
+  'not-authenticated',
+  'login-expired',
+  'login-failed',
+]);
 
 /** A probe may read any key below the prefix. The key need not exist. */
 const PROBE_KEY = 'probe';
@@ -27,8 +37,8 @@ const idOf = (key: Data): string => Buffer.from(key).toString('latin1');
  * its end.
  *
  * The event `change` comes when the copy has the changes. When it reads all keys again, these are only the differences.
- * The event `error` says that the copy has ended for good, as after lost rights. As always in Node, it ends the process
- * if nobody listens.
+ * The event `error` comes once when the user has lost the right to read. The copy is then stale until that right
+ * returns. Any other `error` ends the copy. As always in Node, this event ends the process if nobody listens.
  *
  * The event `stale` comes after 10 s without an answer from a working cluster. The event `fresh` follows when the copy
  * has read all keys again.
@@ -51,6 +61,8 @@ export class Mirror extends EventEmitter<{
   #attempt = new AbortController();
   readonly #freshness = new Freshness(performance.now());
   #timer: NodeJS.Timeout | undefined;
+  /** It is true from the report of lost rights until the next successful read. */
+  #lacksRights = false;
 
   /** @internal */
   static async open(keys: Keys, clientClosing: AbortSignal, options: CallOptions): Promise<Mirror> {
@@ -68,7 +80,7 @@ export class Mirror extends EventEmitter<{
     this.#ended = AbortSignal.any([this.#stopped.signal, ...signals]);
   }
 
-  /** Whether the copy may be out of date: from the event `stale` until `fresh`, and after the copy has ended. */
+  /** Whether the copy may be out of date: from the event `stale` or `error` until `fresh`, and after its end. */
   get isStale(): boolean {
     return this.#freshness.isStale || this.#ended.aborted;
   }
@@ -126,16 +138,26 @@ export class Mirror extends EventEmitter<{
       try {
         await this.#follow(signal);
       } catch (error) {
-        if (!signal.aborted && !isTransient(error)) {
-          this.stop();
-          queueMicrotask(() => this.emit('error', error as Error));
-        }
+        if (!signal.aborted && !isTransient(error)) this.#onLastingError(error as Error);
       }
       this.#attempt.abort();
       this.#freshness.onWatchEnded();
-      await sleepUnlessAborted(Math.random() * REREAD_PAUSE_MS_MAX, this.#ended);
+      const pauseMs =
+        Math.random() * REREAD_PAUSE_MS_MAX + (this.#lacksRights ? REFUSED_PAUSE_MS : 0);
+      await sleepUnlessAborted(pauseMs, this.#ended);
     }
     clearTimeout(this.#timer);
+  }
+
+  #onLastingError(error: Error): void {
+    if (error instanceof RelevoError && LOST_RIGHTS_CODES.has(error.code)) {
+      if (this.#lacksRights) return;
+      this.#lacksRights = true;
+      this.#freshness.onRefused();
+    } else {
+      this.stop();
+    }
+    queueMicrotask(() => this.emit('error', error));
   }
 
   #armTimer(): void {
@@ -166,6 +188,7 @@ export class Mirror extends EventEmitter<{
 
   async #readAll(signal: AbortSignal): Promise<void> {
     this.#replace(await this.#keys.range({ all: true }, { signal }));
+    this.#lacksRights = false;
     if (this.#freshness.isStale) queueMicrotask(() => this.emit('fresh'));
     this.#freshness.onRead(performance.now());
     this.#armTimer();

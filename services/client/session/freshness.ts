@@ -43,6 +43,11 @@ export class Freshness {
     this.#probeAt = Infinity;
   }
 
+  /** The mirror may not read its keys, so it is stale until the next `onRead`. */
+  onRefused(): void {
+    this.#staleAt = null;
+  }
+
   /** Returns what is due now. It returns `stale` once for each outage. */
   tick(now: number): 'probe' | 'stale' | null {
     if (this.#staleAt === null || now < this.deadline) return null;

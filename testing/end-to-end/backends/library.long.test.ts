@@ -513,7 +513,7 @@ describe('a mirror follows a failover, a restart of the proxy, and a compaction'
 });
 
 describe('a mirror whose user loses the right to read', () => {
-  test('reports that, and keeps its values', async () => {
+  test('reports that, and keeps its values until the right returns', async () => {
     const { connect } = await ownCluster({ nodes: 1 });
     const { auth } = await connect();
     await auth.addRole('app');
@@ -529,7 +529,10 @@ describe('a mirror whose user loses the right to read', () => {
     await root.auth.forbid('app', { prefix: 'app/' });
     await root.put('app/a', 'secret');
     expect(await failed).toMatchObject([{ code: 'permission-denied' }]);
-    expect(mirror.get('a')).toBe('allowed');
+    expect([mirror.get('a'), mirror.isStale]).toEqual(['allowed', true]);
+
+    await Promise.all([once(mirror, 'fresh'), root.auth.permit('app', 'read', { prefix: 'app/' })]);
+    expect([mirror.get('a'), mirror.isStale]).toEqual(['secret', false]);
   });
 });
 

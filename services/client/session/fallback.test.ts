@@ -116,6 +116,7 @@ describe('no request goes past a proxy', () => {
   describe.each([
     ['rejects', 'wrong-cluster'],
     ['two-clusters', 'two-clusters'],
+    ['writes-lost', 'writes-lost'],
   ] as const)('that answers with %s', (behaviour, code) => {
     test('not even after its death', () => {
       const servers = connected().set(behaviour, 'proxy');

@@ -79,7 +79,7 @@ export function healthOf({ outcome, code }: Reply): Health {
 
 /** Whether a proxy refuses to serve from its nodes on purpose. The client must not go around it. */
 export function isRejection({ code }: Reply): boolean {
-  return code === 'two-clusters';
+  return code === 'two-clusters' || code === 'writes-lost';
 }
 
 /** Returns the pause before a retry, which doubles with each earlier retry up to the configured limit. */

@@ -19,7 +19,7 @@ import {
   type Settlement,
 } from '../session/session-types.js';
 
-/** A server that is `silent` keeps its connections. The last four are the codes with which it answers. */
+/** A server that is `silent` keeps its connections. The last five are the codes with which it answers. */
 export type Behaviour =
   | 'serves'
   | 'dead'
@@ -28,6 +28,7 @@ export type Behaviour =
   | 'no-leader'
   | 'stopping'
   | 'two-clusters'
+  | 'writes-lost'
   | 'disk-full';
 
 export const NODES = ['ada', 'bob', 'cy'];

@@ -189,6 +189,17 @@ export const CASES = {
     seconds: 40,
     checks: [],
   },
+  'one-proxy': {
+    ...DEFAULTS,
+    about: 'the only proxy fails in each way, and no call of the library does',
+    // Each lasting fault is longer than this timeout, so waiting for the proxy would fail.
+    mix: { ...SHARED_KEYS, timeoutsMs: [4_000] },
+    rate: 150,
+    faults: ['kill-proxy', 'stop-proxy', 'freeze-proxy', 'isolate-proxy', 'proxy-loses-nodes'],
+    // The clients return to the proxy in this time.
+    gap: 5,
+    checks: [...UNNOTICED, 'short-pauses'],
+  },
   locks: {
     ...DEFAULTS,
     about: "our lock and that of etcd's Go client exclude each other while leaders are killed",

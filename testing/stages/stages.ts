@@ -141,6 +141,7 @@ const FAULTS = [
     '--runs 2 --system over-etcd',
   ),
   faults('proxy-cut-off', '--seconds 20', '--seconds 20 --system over-etcd'),
+  faults('one-proxy'),
   faults('busy', '--seconds 60 --keys 100000'),
   faults('kills', '--nodes 5 --seed $SEED'),
   faults('blackout'),

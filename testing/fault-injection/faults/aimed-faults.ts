@@ -5,6 +5,7 @@ import type { InflictRequest } from '#proto/generated/relevo/v1/observe.js';
 import { NodeObserver } from '#runtime/rpc/admin/observer.js';
 import type { Machine } from '../hosts/machine.js';
 import { inside, isolate } from '../hosts/switch.js';
+import { cutFromNodes } from '../procedures/cut-off-proxy.js';
 import { nodeThatIs, procedure, victims, type Fault, type Role, type World } from './fault.js';
 
 type Breakage = InflictRequest['fault'];
@@ -22,13 +23,7 @@ export const AIMED_FAULTS = {
   'stop-leader': ending('leader', (machine) => machine.stop()),
   'kill-follower': ending('follower', (machine) => machine.kill()),
   'kill-proxy': ending('proxy', (machine) => machine.kill()),
-  'freeze-leader': lasting('leader', ({ process }) => {
-    process.pause();
-    return Promise.resolve(() => {
-      process.resume();
-      return Promise.resolve();
-    });
-  }),
+  'freeze-leader': lasting('leader', freeze),
   'older-follower-disk': procedure(restoreOlderDisk),
   'hang-leader-disk': broken('leader', HANGING_DISK),
   'hang-follower-disk': broken('follower', HANGING_DISK),
@@ -41,6 +36,17 @@ export const isolateLeader: Fault = {
   ...lasting('leader', ({ name }) => isolate(name)),
   needs: ['network'],
 };
+
+/** These make sense with one proxy, which the library must do without. */
+export const PROXY_FAULTS = {
+  'stop-proxy': ending('proxy', (machine) => machine.stop()),
+  'freeze-proxy': lasting('proxy', freeze),
+  'isolate-proxy': { ...lasting('proxy', ({ name }) => isolate(name)), needs: ['network'] },
+  'proxy-loses-nodes': {
+    ...lasting('proxy', ({ name }, { system }) => cutFromNodes(name, system)),
+    needs: ['network'],
+  },
+} satisfies Record<string, Fault>;
 
 /** The host of the first node answers some packets from clients with a TCP reset, for the seconds of the case. */
 export const resetEtcd: Fault = {
@@ -81,16 +87,26 @@ function ending(role: Role | 'proxy', end: (machine: Machine) => Promise<void>):
 
 /** `begin` returns the function that heals. */
 function lasting(
-  role: Role,
+  role: Role | 'proxy',
   begin: (victim: Machine, world: World) => Promise<() => Promise<void>>,
 ): Fault {
+  const nextVictim = victims(role);
   return {
     holdsMs: [LASTS_MS, LASTS_MS],
     strike: async (world) => {
-      const victim = await nodeThatIs(role, world.system);
+      const victim = await nextVictim(world.system);
+      if (victim === undefined) return null;
       return { text: victim.name, heal: await begin(victim, world) };
     },
   };
+}
+
+function freeze({ process }: Machine): Promise<() => Promise<void>> {
+  process.pause();
+  return Promise.resolve(() => {
+    process.resume();
+    return Promise.resolve();
+  });
 }
 
 /** The node injects the fault itself. */

@@ -11,7 +11,7 @@ import { loseMajority } from '../procedures/majority-lost.js';
 import { grow, moveNodes, replaceWipedNode, shrink } from '../procedures/members.js';
 import { fillQuota } from '../procedures/quota.js';
 import { OVERLOADS, recover, restartFullNodes } from '../small-host/index.js';
-import { AIMED_FAULTS, isolateLeader, resetEtcd } from './aimed-faults.js';
+import { AIMED_FAULTS, isolateLeader, PROXY_FAULTS, resetEtcd } from './aimed-faults.js';
 import { clockJump } from './clock-faults.js';
 import { failingDisk, fullDisk, slowDisk, stalledDisk } from './disk-faults.js';
 import type { Fault } from './fault.js';
@@ -44,6 +44,7 @@ export const RANDOM_FAULTS = {
 const ALL = {
   ...RANDOM_FAULTS,
   ...AIMED_FAULTS,
+  ...PROXY_FAULTS,
   ...VANISHING,
   ...OVERLOADS,
   recover,

@@ -75,14 +75,18 @@ export function verifyHolders(
   };
 }
 
-async function cutOff({ row, system }: World): Promise<void> {
-  const proxy = system.proxies.at(-1)?.name ?? '';
-  const heal = await system.network.firewall.cut(
+/** Returns the function that heals. */
+export function cutFromNodes(proxy: string, system: World['system']): Promise<() => Promise<void>> {
+  return system.network.firewall.cut(
     system.nodes.flatMap(({ name }): Cut[] => [
       { from: name, to: proxy, treatment: { kind: 'drop' } },
       { from: proxy, to: name, treatment: { kind: 'drop' } },
     ]),
   );
+}
+
+async function cutOff({ row, system }: World): Promise<void> {
+  const heal = await cutFromNodes(system.proxies.at(-1)?.name ?? '', system);
   await pause(row.seconds * 1_000);
   await heal();
   await pause(AFTER_MS);

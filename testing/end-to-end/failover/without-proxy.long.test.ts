@@ -1,0 +1,100 @@
+/** The library goes on at a node while its only proxy is away. services/client/session/fallback.test.ts has the rules. */
+import { once } from 'node:events';
+import { rmSync } from 'node:fs';
+import { Relevo, RelevoError } from '#services/client/index.js';
+import { argumentsFor, LIBRARY_METHODS } from '#services/client/testing/library-methods.js';
+import { afterTest, idleCluster, leaderOf, ownCluster, until, untilLive } from '../fixture.js';
+import { ADA, ownClusterWithUsers, READER, WITH_TLS_AND_USERS } from '../security/clusters.js';
+
+test.each(['kill', 'pause'] as const)(
+  'with TLS and logins, a program notices neither %s of the proxy nor the death of the leader',
+  async (fault) => {
+    const { prepare } = WITH_TLS_AND_USERS;
+    const { cluster, connect } = await ownClusterWithUsers({
+      tls: true,
+      ...(prepare && { prepare }),
+    });
+    const [client, reader] = [
+      await connect(undefined, { user: ADA }),
+      await connect(undefined, { user: READER }),
+    ];
+    const leader = await leaderOf(cluster);
+    const lock = await client.lock('app/job');
+    const mirror = await reader.mirror('app/');
+
+    await cluster[fault]('proxy');
+    expect(await client.increment('app/n', 1, { lock })).toBe(1);
+    expect(client.peer?.nodeId).toBeGreaterThan(0);
+    await expect(reader.put('app/n', 0)).rejects.toMatchObject({ code: 'permission-denied' });
+    await cluster.kill(leader);
+    expect(await client.increment('app/n', 1, { lock })).toBe(2);
+    await until('the mirror has the counter', () => mirror.get('n') === '2');
+
+    if (fault === 'kill') await cluster.start('proxy');
+    else cluster.resume('proxy');
+    await until('both are back', () => client.peer?.nodeId === 0 && reader.peer?.nodeId === 0);
+    const changed = once(mirror, 'change');
+    expect(await client.increment('app/n', 1, { lock })).toBe(3);
+    await changed;
+    expect([mirror.get('n'), lock.signal.aborted]).toEqual(['3', false]);
+  },
+);
+
+test('a client that came before its cluster uses the node, but no other cluster at that address', async () => {
+  const { cluster, connect } = await idleCluster({ nodes: 1 });
+  await cluster.start('proxy');
+  await untilLive(cluster, 'proxy');
+  const client = await connect();
+  await cluster.start('ada');
+  await client.put('k', 'through the proxy');
+  await cluster.kill('proxy');
+  await client.put('k', 'at the node');
+
+  // The new cluster has the same id.
+  const { clusterId } = client.peer ?? {};
+  await cluster.kill('ada');
+  rmSync(cluster.node('ada').dataDirectory, { recursive: true });
+  await cluster.start('ada');
+  await untilLive(cluster, 'ada');
+  const stranger = await connect('ada', { clusterId });
+  await stranger.put('other', 'data');
+  const put = () => client.put('k', 'lost', { timeoutMs: 1_000 }).then(() => 'ok', String);
+  await until('the error names the cause', async () =>
+    /nothing listens.*proxy's cluster/.test(await put()),
+  );
+  expect(await stranger.get('k')).toBeNull();
+});
+
+test('each method of the library has the same result at a node as at a proxy', async () => {
+  const results = await Promise.all(
+    [true, false].map(async (hasProxy) => {
+      const { cluster, endpoint } = await ownCluster({ nodes: 1 });
+      if (!hasProxy) await cluster.kill('proxy');
+      return callEachMethod([endpoint, cluster.node('ada').address], hasProxy);
+    }),
+  );
+  expect(results[1]).toEqual(results[0]);
+  expect(results[0]).toEqual(expect.arrayContaining(['put: ok', 'lock: ok', 'auth.enable: ok']));
+});
+
+/** `auth.enable` comes last, because all later calls would be refused. */
+async function callEachMethod(endpoints: string[], hasProxy: boolean): Promise<string[]> {
+  const isLast = ({ name }: { name: string }): number => Number(name === 'auth.enable');
+  const results: string[] = [];
+  for (const method of [...LIBRARY_METHODS].sort((a, b) => isLast(a) - isLast(b))) {
+    const [args] = await argumentsFor(method);
+    if (args === undefined) continue;
+    const client = await Relevo.connect(endpoints);
+    afterTest(() => client.close(0));
+    expect(client.peer?.nodeId === 0).toBe(hasProxy);
+    try {
+      const result = await method.call(client, args);
+      await (result as Partial<AsyncIterator<unknown>> | null | undefined)?.next?.();
+      results.push(`${method.name}: ok`);
+    } catch (error) {
+      results.push(`${method.name}: ${error instanceof RelevoError ? error.code : String(error)}`);
+    }
+    await client.close();
+  }
+  return results;
+}

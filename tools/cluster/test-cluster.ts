@@ -43,7 +43,8 @@ export interface TestCluster extends AsyncDisposable {
    */
   leader(): Promise<string>;
   /**
-   * Sends SIGKILL, and waits until the process has ended. It does not wait for the next leader.
+   * Sends SIGKILL, and waits until the process has ended. It does not wait for the next leader. Relevo's library goes
+   * on without the proxy, so an outage needs the end of the nodes too.
    *
    * @throws An `Error` if the process has ended already.
    * @example

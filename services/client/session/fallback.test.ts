@@ -55,7 +55,7 @@ describe.each([
   test.each([
     ['dead', 300],
     ['stopping', 100],
-    ['no-leader', 100],
+    ['no-leader', 1_600],
     ['silent', 1_100],
   ] as const)('does not delay the change from a node that is %s', (fault, msMax) => {
     const { servers, node } = atNode(behaviour);
@@ -107,7 +107,7 @@ describe('no request goes past a proxy', () => {
     // The search must not burden the nodes during their election.
     const dials = servers.dials.length;
     servers.pass(60_000);
-    expect(servers.dials.length - dials).toBeLessThan(2.5 * 60);
+    expect(servers.dials.length - dials).toBeLessThan(3 * 60);
 
     servers.set('serves', 'proxy').pass(5_000);
     expect([servers.spare, servers.usedNodes]).toEqual([null, []]);
@@ -247,6 +247,40 @@ describe('a client that lists only nodes', () => {
   test('stays with them', () => {
     const servers = connected({ endpoints: ['ada'] }).set('dead', 'ada');
     expect([servers.write().result, servers.usedNodes]).toEqual(['timeout', ['ada']]);
+  });
+});
+
+describe('among many clients', () => {
+  test('it waits longer for each node, because their handshakes queue', () => {
+    const servers = connected().set('dead', 'proxy');
+    for (const node of NODES) servers.greetingMs.set(node, 1_800);
+    expect(servers.write().result).toEqual(A_NODE);
+    expect(servers.dials.filter((address) => NODES.includes(address))).toHaveLength(3);
+  });
+
+  test('it waits for a busy proxy whose process has answered', () => {
+    const servers = connected().set('silent', 'proxy');
+    servers.start();
+    while (servers.spare === null) servers.pass(1);
+    for (let step = 0; step < 2; step++)
+      servers.handle({ type: 'spare', event: { type: 'receiving' } });
+    servers.pass(3_000);
+    expect(servers.dials).toEqual(['proxy', 'proxy']);
+  });
+
+  test('it returns to a proxy that is slow to greet at the first attempt', () => {
+    const { servers } = atNode();
+    servers.set('serves', 'proxy').greetingMs.set('proxy', 3_000);
+    servers.pass(5_000);
+    expect(servers.own?.address).toBe('proxy');
+  });
+
+  test('it dials no other node during an election', () => {
+    const { servers, node } = atNode();
+    servers.set('no-leader', ...NODES).start();
+    servers.pass(1_400);
+    expect(servers.set('serves', ...NODES).write().result).toBe(node);
+    expect(servers.dials.filter((address) => NODES.includes(address))).toEqual([node]);
   });
 });
 

@@ -15,6 +15,9 @@
  *
  * The second row dials the proxy afresh, because a silent connection proves little: the ping may wait behind a large
  * write on a slow network. One address at a time keeps the load low, but each vanished host delays a round.
+ *
+ * All clients of a proxy search at the same moment, so their handshakes queue at the nodes. A client that gave up too
+ * early would waste its handshake and queue another, and none might ever finish. `#stepTimeoutMs` prevents that.
  */
 import { reasonOf } from '#core/api/messages.js';
 import { emptyRequest, RequestKind, type Reply, type Welcome } from '#core/envelope/frames.js';
@@ -26,11 +29,14 @@ import { Jitter } from './jitter.js';
 import { Health, healthOf, isRejection } from './retry-policy.js';
 import type { LinkEvent, SpareLink } from './session-types.js';
 
-/** The timeout for each step of a dial, and the pause between two rounds. Both double with each round. */
+/** The timeout for each step of a dial. */
 const STEP_TIMEOUT_MS_MIN = 500;
+const STEP_TIMEOUT_MS_MAX = 4_000;
+/** The pause between two rounds doubles up to its limit. A client whose node serves always has the longest. */
 const PAUSE_MS_MIN = 50;
-/** The limit for both. So a client finds a proxy within 5 s of its return. */
-const BACKOFF_MS_MAX = 2_000;
+const PAUSE_MS_MAX = 1_500;
+/** How long a node may be without a leader. Otherwise all its clients would dial the other nodes in each election. */
+const ELECTION_GRACE_MS = 1_500;
 
 type Group = 'endpoints' | 'nodes';
 
@@ -44,6 +50,8 @@ export interface Found {
 interface Attempt {
   readonly address: string;
   stopwatch: Stopwatch;
+  /** The events so far. The first may be TCP's handshake, which the host of a frozen process completes too. */
+  steps: number;
   /** It is null until the greeting. */
   welcome: Welcome | null;
 }
@@ -68,11 +76,15 @@ export class Fallback {
   #round: Round | null = null;
   #attempt: Attempt | null = null;
   #found: Found | null = null;
+  /** The rounds of this search, and the dials of nodes that have timed out. */
   #rounds = 0;
+  #slowNodes = 0;
   /** When the next round begins. It is Infinity during a round, and while there is no search. */
   #roundAt = Infinity;
-  /** The health of the session's peer at the previous event. */
-  #lastHealth: Health = Health.serves;
+  /** Whether the session's peer fails, so that the rounds include the nodes. */
+  #needsNode = false;
+  /** When the grace of a node without a leader ends, or Infinity. */
+  #graceEndsAt = Infinity;
 
   constructor(
     spare: SpareLink,
@@ -94,8 +106,9 @@ export class Fallback {
 
   /** When `tick` or `advance` is due, or Infinity. */
   get dueAt(): number {
-    if (this.#attempt === null) return this.#roundAt;
-    return this.#found === null ? this.#attempt.stopwatch.nextStepAt : Infinity;
+    if (this.#found !== null) return Infinity;
+    const graceEndsAt = this.#needsNode ? Infinity : this.#graceEndsAt;
+    return Math.min(graceEndsAt, this.#attempt?.stopwatch.nextStepAt ?? this.#roundAt);
   }
 
   /** Why the session must leave its node, or null. A proxy may have rejected the client, or named another cluster. */
@@ -106,28 +119,33 @@ export class Fallback {
 
   /** Runs after each event of the session. It begins, continues or ends the search. */
   advance(needsConnection: boolean, now: number): void {
-    const health = this.#peerHealth();
-    const hasWorsened = health < this.#lastHealth;
-    this.#lastHealth = health;
+    const neededNode = this.#needsNode;
+    this.#needsNode = this.#hasPeerFailed(now);
 
-    const hasReason = this.#node !== null || health !== Health.serves;
+    const hasReason = this.#node !== null || this.#needsNode;
     if (!hasReason || !needsConnection || !this.#addresses.hasLastResort) {
       this.stop();
       return;
     }
 
     // A frozen proxy must not delay the change from a dead node to the next.
-    const isAtEndpoints = this.#round?.group !== 'nodes' && this.#found === null;
-    if (hasWorsened && this.#node !== null && isAtEndpoints) this.stop();
+    if (this.#needsNode && !neededNode && this.#found === null) this.stop();
     if (this.#round === null && (this.#roundAt === Infinity || now >= this.#roundAt))
-      this.#beginRound(health, now);
+      this.#beginRound(now);
+    if (this.#round?.group === 'nodes' && !this.#needsNode) {
+      // The session's node has recovered, so only the endpoints are left to try.
+      this.#round.addresses = [];
+      this.#fail(null, now);
+    }
   }
 
   tick(now: number): void {
     if (this.#attempt === null || this.#found !== null) return;
-    const { stopwatch } = this.#attempt;
+    const { stopwatch, steps } = this.#attempt;
     stopwatch.step(now);
-    if (stopwatch.hasReached(this.#backoffMs(STEP_TIMEOUT_MS_MIN))) this.#fail(NO_ANSWER, now);
+    if (!stopwatch.hasReached(this.#stepTimeoutMs(steps))) return;
+    if (this.#round?.group === 'nodes') this.#slowNodes += 1;
+    this.#fail(NO_ANSWER, now);
   }
 
   /** Handles an event of the spare link. */
@@ -135,6 +153,7 @@ export class Fallback {
     const attempt = this.#attempt;
     if (attempt === null) return;
     attempt.stopwatch = new Stopwatch(now);
+    attempt.steps += 1;
     const isEndpoint = this.#addresses.endpoints.includes(attempt.address);
 
     if (event.type === 'connected' || event.type === 'updated') {
@@ -158,8 +177,9 @@ export class Fallback {
     this.stop();
     this.#addresses.forgetFailure(found.address);
     this.#node = found;
-    this.#lastHealth = Health.serves;
-    this.#roundAt = now + this.#jitter.vary(PAUSE_MS_MIN);
+    this.#needsNode = false;
+    this.#graceEndsAt = Infinity;
+    this.#roundAt = now + this.#jitter.vary(PAUSE_MS_MAX);
   }
 
   onEndpointConnected(): void {
@@ -167,9 +187,9 @@ export class Fallback {
   }
 
   stop(): void {
-    if (this.#attempt !== null) this.#spare.hangUp();
-    this.#round = this.#attempt = this.#found = null;
-    this.#rounds = 0;
+    this.#hangUp();
+    this.#round = null;
+    this.#rounds = this.#slowNodes = 0;
     this.#roundAt = Infinity;
   }
 
@@ -178,8 +198,25 @@ export class Fallback {
     return this.#node !== null || this.#dialer.isFailing ? Health.gone : Health.serves;
   }
 
-  #beginRound(health: Health, now: number): void {
-    const needsNode = health !== Health.serves;
+  #hasPeerFailed(now: number): boolean {
+    const health = this.#peerHealth();
+    // A proxy says that it is cut off only after such a grace.
+    const isElecting = health === Health.cutOff && this.#node !== null;
+    this.#graceEndsAt = isElecting
+      ? Math.min(this.#graceEndsAt, now + ELECTION_GRACE_MS)
+      : Infinity;
+    return isElecting ? now >= this.#graceEndsAt : health !== Health.serves;
+  }
+
+  /** The client is patient if nothing waits for the search, or if the process at that address has shown that it runs. */
+  #stepTimeoutMs(steps: number): number {
+    if (!this.#needsNode || steps > 1) return STEP_TIMEOUT_MS_MAX;
+    const doublings = this.#round?.group === 'nodes' ? this.#slowNodes : this.#rounds;
+    return Math.min(STEP_TIMEOUT_MS_MAX, STEP_TIMEOUT_MS_MIN * 2 ** doublings);
+  }
+
+  #beginRound(now: number): void {
+    const needsNode = this.#needsNode;
     const group = this.#node !== null && needsNode ? 'nodes' : 'endpoints';
     const otherGroup = group === 'nodes' ? 'endpoints' : 'nodes';
     const nextGroup = needsNode ? otherGroup : null;
@@ -210,18 +247,16 @@ export class Fallback {
       this.#endRound(now);
       return;
     }
-    this.#attempt = { address, stopwatch: new Stopwatch(now), welcome: null };
+    this.#attempt = { address, stopwatch: new Stopwatch(now), steps: 0, welcome: null };
     this.#spare.dial(address);
   }
 
   #endRound(now: number): void {
+    this.#hangUp();
     this.#round = null;
-    this.#roundAt = now + this.#jitter.vary(this.#backoffMs(PAUSE_MS_MIN));
+    const pauseMs = this.#needsNode ? PAUSE_MS_MIN * 2 ** this.#rounds : Infinity;
+    this.#roundAt = now + this.#jitter.vary(Math.min(PAUSE_MS_MAX, pauseMs));
     this.#rounds += 1;
-  }
-
-  #backoffMs(firstMs: number): number {
-    return Math.min(BACKOFF_MS_MAX, firstMs * 2 ** this.#rounds);
   }
 
   #onWelcome(attempt: Attempt, welcome: Welcome, now: number): void {
@@ -256,7 +291,6 @@ export class Fallback {
     } else {
       this.#failover.onEndpointServes();
       this.#addresses.forgetFailures();
-      this.#hangUp();
       this.#endRound(now);
     }
   }
@@ -282,7 +316,7 @@ export class Fallback {
   }
 
   #hangUp(): void {
-    this.#spare.hangUp();
+    if (this.#attempt !== null) this.#spare.hangUp();
     this.#attempt = this.#found = null;
   }
 }

@@ -36,6 +36,7 @@ const ORIGIN = 77;
 
 interface Connection {
   readonly address: string;
+  readonly dialledAt: number;
   /** What the server has not read yet. */
   readonly unread: (Request | 'greeting')[];
   /** A stalled connection carries nothing, although its server works. */
@@ -53,13 +54,15 @@ export class Servers {
   spare: Connection | null = null;
   readonly #behaviours = new Map<string, Behaviour>();
   readonly #welcomes = new Map<string, Partial<Welcome>>();
+  /** How long these servers take to accept a connection. */
+  readonly greetingMs = new Map<string, number>();
   #lastCallId = 0;
 
   /** An address that begins with `proxy` is a proxy, and any other is a node. */
   constructor(config: Partial<SessionConfig> = {}, proxyOnly = false) {
     const open = (address: string): Connection => {
       this.dials.push(address);
-      return { address, unread: ['greeting'], isStalled: false };
+      return { address, dialledAt: this.now, unread: ['greeting'], isStalled: false };
     };
     const spare = {
       dial: (address: string) => (this.spare = open(address)),
@@ -135,7 +138,8 @@ export class Servers {
   #serve(connection: Connection): void {
     const { address, unread, isStalled } = connection;
     const behaviour = this.#behaviours.get(address) ?? 'serves';
-    if (behaviour === 'silent' || isStalled) return;
+    const isQueued = this.now < connection.dialledAt + (this.greetingMs.get(address) ?? 0);
+    if (behaviour === 'silent' || isStalled || isQueued) return;
     if (behaviour === 'dead' || behaviour === 'rejects') {
       const rejected = behaviour === 'rejects';
       this.#report(connection, {

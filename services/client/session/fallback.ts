@@ -208,7 +208,7 @@ export class Fallback {
     return isElecting ? now >= this.#graceEndsAt : health !== Health.serves;
   }
 
-  /** The client is patient if nothing waits for the search, or if the process at that address has shown that it runs. */
+  /** The client is patient if nothing waits for the search, or if the other process has shown that it runs. */
   #stepTimeoutMs(steps: number): number {
     if (!this.#needsNode || steps > 1) return STEP_TIMEOUT_MS_MAX;
     const doublings = this.#round?.group === 'nodes' ? this.#slowNodes : this.#rounds;

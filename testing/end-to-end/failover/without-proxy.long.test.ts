@@ -1,4 +1,4 @@
-/** The library goes on at a node while its only proxy is away. services/client/session/fallback.test.ts has the rules. */
+/** The library goes on at a node while its only proxy is away. The unit tests of `session/` have the rules. */
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { Relevo, RelevoError } from '#services/client/index.js';

@@ -128,6 +128,34 @@ const firstTry: Step<Account> = {
   },
 };
 
+const proxyLost: Step<Account> = {
+  name: 'proxy-lost',
+  shows:
+    "the only proxy's instance ends under probe, and no write fails; new commands work; replace brings a proxy back",
+  async run(account) {
+    await account.succeeds('up --yes');
+    const probe = account.type('trap : INT; npm run -s aws -- client probe');
+    await probe.shows(/is the leader/);
+    await lose(account, 'proxy');
+    await probe.shows(/no proxy answers, so the nodes take the writes/);
+    assert.match(await account.succeeds('client set city Lima'), /without a proxy[^]*OK rev/);
+    const status = account.start('status');
+    assert.equal(await status.ended(), 3, status.text);
+    assert.match(status.text, /3 of 3 voters[^]*no proxy answers[^]*aws -- replace/);
+
+    await account.succeeds('replace');
+    await probe.shows(/a proxy answers again/);
+    assert.doesNotMatch(await account.succeeds('client get city'), /without a proxy/);
+    probe.interrupt();
+    await probe.ended();
+    assert.match(probe.text, /^OK: no write failed, was lost, or was applied twice/m);
+    await account.succeeds('down --yes');
+    return (
+      /longest pause.*/.exec(probe.text)?.[0].replaceAll(/ +/g, ' ') ?? assert.fail(probe.text)
+    );
+  },
+};
+
 const smallQuota: Step<Account> = {
   name: 'small-quota',
   shows:
@@ -361,9 +389,10 @@ const upgrade: Step<Account> = {
 const replace: Step<Account> = {
   name: 'replace',
   shows:
-    "a node and the archiver's host are lost; EC2 ends a new one; the next get the release, the settings and the archive",
+    'a node and both proxies, with the archiver, are lost; EC2 ends a new one; the next get the release, the settings and the archive',
   async run(account) {
-    await lose(account, 'cy', 'proxy');
+    // The program knows only the proxies' addresses, and `files` checks that none of its calls has failed.
+    await lose(account, 'cy', 'proxy', 'proxy2');
     await account.setRules({ failingHosts: { cy: NO_DISK_KEY } });
     const failure = await account.fails('replace', /terminated cy .*InvalidKMSKey/, LOGIN);
     await account.setRules({});
@@ -435,6 +464,7 @@ const restore: Step<Account> = {
 
 export const CLUSTER_STEPS = [
   firstTry,
+  proxyLost,
   smallQuota,
   bucket,
   up,

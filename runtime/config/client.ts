@@ -3,19 +3,26 @@
  * If no endpoints are set, the command uses the cluster that runs in its working directory.
  */
 import { join } from 'node:path';
-import { hostOf } from '../text/addresses.js';
-import { clientProfile, identityFiles, checkPlaintextHosts, type Profile } from '../tls/index.js';
+import { endpointText, hostOf } from '../text/addresses.js';
+import {
+  clientProfile,
+  identityFiles,
+  checkPlaintextHosts,
+  isLoopback,
+  type Profile,
+} from '../tls/index.js';
 import {
   DATA_ROOT,
   findDirectoryCluster,
   type DirectoryCluster,
 } from './sources/directory-cluster.js';
+import { parseNodeList } from './node-list.js';
 import { resolvePath } from './parsers.js';
 import { deepFreeze, SettingsReader } from './reader.js';
-import { CLIENT_SETTINGS } from './settings/index.js';
+import { CLIENT_SETTINGS, CLUSTER_SETTINGS } from './settings/index.js';
 import type { Environment } from './sources/names.js';
 import type { ValuesOf } from './setting.js';
-import { openSources } from './sources/sources.js';
+import { openSources, type GivenValue, type Sources } from './sources/sources.js';
 
 type ClientValues = ValuesOf<typeof CLIENT_SETTINGS>;
 
@@ -23,6 +30,10 @@ type ClientValues = ValuesOf<typeof CLIENT_SETTINGS>;
 export interface ClientConfig extends Omit<ClientValues, 'authority' | 'certificate' | 'key'> {
   /** The certificates for the connections, or null if they do not use TLS. */
   readonly tls: Profile | null;
+  /** The nodes that belong to the endpoints, as `host:port`, for the time in which no proxy answers. */
+  readonly nodes: readonly string[];
+  /** False if the endpoints are the default, or those of the working directory's cluster. */
+  readonly areEndpointsGiven: boolean;
   /** The id or the name that the cluster must have, or null if any cluster is accepted. */
   readonly clusterId: string | null;
   /**
@@ -52,10 +63,9 @@ export function loadClientConfig(
   const sources = openSources(CLIENT_SETTINGS, argv, environment, directory, 'any');
   const reader = new SettingsReader(sources);
   const givenEndpoints = sources.given(CLIENT_SETTINGS.endpoints.name)?.text;
+  const inDirectory = findDirectoryCluster(join(workingDirectory, DATA_ROOT));
   const localCluster: DirectoryCluster =
-    givenEndpoints !== undefined
-      ? { type: 'none' }
-      : findDirectoryCluster(join(workingDirectory, DATA_ROOT));
+    givenEndpoints !== undefined ? { type: 'none' } : inDirectory;
   const parsed = reader.read(CLIENT_SETTINGS);
   const isHttps = givenEndpoints?.includes('https://') === true;
   const values =
@@ -76,6 +86,8 @@ export function loadClientConfig(
   const tlsDirectory = resolvePath(values.tlsDirectory, directory) ?? localTlsDirectory;
   return deepFreeze({
     ...others,
+    nodes: findNodes(sources, values.endpoints, inDirectory),
+    areEndpointsGiven: givenEndpoints !== undefined,
     clusterId: localCluster.type === 'running' ? localCluster.clusterId : null,
     isTimeoutGiven: sources.given(CLIENT_SETTINGS.timeoutMs.name) !== undefined,
     unreachableReason: localCluster.type === 'unreachable' ? localCluster.problem : null,
@@ -85,6 +97,33 @@ export function loadClientConfig(
       (isHttps ? clientProfile(NO_FILES) : null),
   });
 }
+
+/**
+ * The command sends writes and passwords to these nodes before any proxy can vouch for them. So NODES counts only if
+ * nothing suggests that the endpoints lead to another cluster, as a tunnel does. Its default never counts.
+ */
+function findNodes(
+  sources: Sources,
+  endpoints: readonly string[],
+  inDirectory: DirectoryCluster,
+): readonly string[] {
+  const local = inDirectory.type === 'running' ? inDirectory : null;
+  if (local !== null && endpoints.every((each) => local.endpoints.includes(each)))
+    return local.nodes ?? [];
+
+  const list = sources.given(CLUSTER_SETTINGS.nodes.name);
+  const named = sources.given(CLIENT_SETTINGS.endpoints.name);
+  if (list === undefined || placeOf(list) !== placeOf(named ?? list)) return [];
+
+  const hasRemoteProxy = !endpoints.map(hostOf).some(isLoopback);
+  return (parseNodeList(list.text) ?? [])
+    .filter(({ host }) => !(hasRemoteProxy && isLoopback(host)))
+    .map(({ host, port }) => endpointText(host, port))
+    .filter((address) => local?.nodes?.includes(address) !== true);
+}
+
+/** Returns the source of a value, without the name of the variable. */
+const placeOf = ({ from }: GivenValue): string => from.replace(/.*, /, '');
 
 /** Returns null if no certificate is configured. A setting for a single file overrides the file in `tlsDirectory`. */
 function buildTlsProfile(

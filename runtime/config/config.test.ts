@@ -272,6 +272,9 @@ test('a proxy and a client have settings of their own, and refuse unknown flags 
     loadClientConfig(['--timeout', '5s'], { RELEVO_ENDPOINTS: 'localhost:1, [::1]:2' }, directory),
   ).toEqual({
     endpoints: ['localhost:1', '[::1]:2'],
+    areEndpointsGiven: true,
+    nodes: [],
+    proxyOnly: false,
     timeoutMs: 5000,
     archiveIntervalMs: 60_000,
     archiveDays: 7,

@@ -34,7 +34,8 @@ test.each([
   const load = () => [
     loadNodeConfig([], {}, directory),
     { ...loadProxyConfig([], {}, directory), isHttpPortGiven: undefined },
-    loadClientConfig([], {}, directory),
+    // The command trusts only the nodes that somebody has named.
+    { ...loadClientConfig([], {}, directory), areEndpointsGiven: undefined, nodes: undefined },
   ];
   try {
     const defaults = load();

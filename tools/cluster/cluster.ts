@@ -7,7 +7,13 @@ import { join } from 'node:path';
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import { type LocalCluster } from '#runtime/config/index.js';
 import { toTlsProfile } from '#services/client/library/tls.js';
-import { StatusClient, findLeader, type ClusterView } from '#services/client/cli/index.js';
+import type { Profile } from '#runtime/tls/index.js';
+import {
+  ClusterStatus,
+  StatusClient,
+  findLeader,
+  type ClusterView,
+} from '#services/client/cli/index.js';
 import { Relevo, type ConnectOptions } from '#services/client/index.js';
 import { ensureCertificates, certificateDirectory } from './certificates.js';
 import { ClusterError } from './error.js';
@@ -74,6 +80,7 @@ export class Cluster {
   readonly wiped: boolean;
   #layout: Layout;
   #admin: StatusClient | null = null;
+  #anyStatus: ClusterStatus | null = null;
   readonly #deathListeners = new Set<(text: string) => void>();
   readonly #killAll = (): void => {
     for (const child of this.#processes()) child.killNow();
@@ -218,12 +225,18 @@ export class Cluster {
 
   /** The client that asks the proxies for the status and the members of the cluster. `stopAll` closes this client. */
   get admin(): StatusClient {
-    const directory = this.tlsDirectory;
-    this.#admin ??= new StatusClient(
-      this.endpoints,
-      directory === undefined ? null : toTlsProfile({ directory }),
-    );
+    this.#admin ??= new StatusClient(this.endpoints, this.#tlsProfile());
     return this.#admin;
+  }
+
+  #tlsProfile(): Profile | null {
+    const directory = this.tlsDirectory;
+    return directory === undefined ? null : toTlsProfile({ directory });
+  }
+
+  /** Where the nodes answer clients. */
+  get nodeAddresses(): readonly string[] {
+    return this.nodes.map(({ address }) => address);
   }
 
   /** The status of all nodes, as the proxy knows it. */
@@ -231,9 +244,26 @@ export class Cluster {
     return this.admin.read(timeoutMs);
   }
 
-  /** The leader's name, as the proxy knows it; null if there is none. */
+  /** Like `status`, but the nodes answer while no proxy does. */
+  async anyStatus(timeoutMs = STATUS_TIMEOUT_MS): Promise<ClusterView> {
+    const { endpoints, nodeAddresses: nodes } = this;
+    this.#anyStatus ??= new ClusterStatus(
+      {
+        endpoints,
+        nodes,
+        tls: this.#tlsProfile(),
+        plaintext: 'all',
+        clusterId: null,
+        proxyOnly: false,
+      },
+      (addresses, tls) => new StatusClient(addresses, tls),
+    );
+    return this.#anyStatus.read(timeoutMs);
+  }
+
+  /** The leader's name; null if there is none. */
   async leader(timeoutMs?: number): Promise<string | null> {
-    return findLeader(await this.status(timeoutMs))?.name ?? null;
+    return findLeader(await this.anyStatus(timeoutMs))?.name ?? null;
   }
 
   /**
@@ -367,6 +397,8 @@ export class Cluster {
     const leader = await this.#leaderIfKnown();
     this.#admin?.close();
     this.#admin = null;
+    this.#anyStatus?.close();
+    this.#anyStatus = null;
 
     const last = this.nodes.filter((node) => node.name === leader);
     const followers = this.nodes.filter((node) => node.name !== leader);

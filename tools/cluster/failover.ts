@@ -35,7 +35,7 @@ export interface EndReport {
 type Outcome =
   /** `obstacles` names the nodes that are down and the links that are cut, with the commands that undo this. */
   | { readonly kind: 'no-majority'; readonly obstacles: string }
-  /** No proxy answered before the signal. */
+  /** Neither a proxy nor a node answered before the signal. */
   | { readonly kind: 'leader-unknown' }
   | { readonly kind: 'no-leader-yet' }
   | { readonly kind: 'leader-stays' }
@@ -74,7 +74,7 @@ export async function endNode(
 
   // Prepare everything before the signal, so that it does not count as time of the failover.
   const cuts = await readCuts(cluster);
-  const oldStatus = await cluster.status().catch(() => null);
+  const oldStatus = await cluster.anyStatus().catch(() => null);
   const oldLeader = oldStatus === null ? null : findLeader(oldStatus);
   const wasLeader = oldLeader?.nodeId === node.id;
   const probe = wasLeader ? { oldTerm: oldLeader.term, client: await connect() } : null;
@@ -114,7 +114,7 @@ export async function endProxy(
   const command = stopSignal === 'SIGSTOP' ? 'resume' : 'start';
   const effect = proxies.some(({ process }) => process.state === 'running')
     ? 'clients move to another proxy'
-    : `clients and the dashboard have no proxy now; to continue: ${command} ${name}`;
+    : `this prompt and the library turn to the nodes; clients of etcd and the dashboard need: ${command} ${name}`;
   return `${name} ${SIGNAL_EFFECTS[stopSignal]} (${stopSignal}, pid ${pid}) · ${effect}`;
 }
 
@@ -247,7 +247,7 @@ async function waitForElection(measurement: Measurement): Promise<Election | nul
   const { cluster, oldTerm, sent, deadlineMs, signal } = measurement;
   while (performance.now() < deadlineMs) {
     if (signal?.aborted === true) return null;
-    const leader = await cluster.status().then(findLeader, () => null);
+    const leader = await cluster.anyStatus().then(findLeader, () => null);
     if (leader !== null && leader.term > oldTerm) {
       return { leader: leader.name, term: leader.term, reportedMs: performance.now() - sent.atMs };
     }

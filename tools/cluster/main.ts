@@ -13,13 +13,7 @@ import {
   settingsDirectory,
   invocationDirectory,
 } from '#runtime/config/index.js';
-import {
-  COMMANDS,
-  ExitCode,
-  Prompt,
-  settingsForEndpoints,
-  terminalEnvironment,
-} from '#services/client/cli/index.js';
+import { COMMANDS, ExitCode, Prompt, terminalEnvironment } from '#services/client/cli/index.js';
 import { bannerLines, startLines } from './banner.js';
 import { Cluster, type ClusterOptions } from './cluster.js';
 import { ControlSocket } from './control-socket.js';
@@ -27,7 +21,7 @@ import type { Control } from './control.js';
 import { ClusterError, explainFileError } from './error.js';
 import { checkExercises, exerciseWarning } from './exercise.js';
 import { parseStartOptions, type StartOptions } from './options.js';
-import { createLauncher } from './prompt/launcher.js';
+import { createLauncher, promptSettings } from './prompt/launcher.js';
 import { smoke } from './smoke/smoke.js';
 import { wrapLines } from './wrap.js';
 import { handleHangup, onSignals } from '#runtime/lifecycle/signals.js';
@@ -103,6 +97,7 @@ function register(cluster: Cluster): void {
       processId: process.pid,
       clusterId: cluster.name,
       endpoints: cluster.endpoints,
+      nodes: cluster.nodeAddresses,
       tlsDirectory: cluster.tlsDirectory ?? null,
     }),
   );
@@ -160,7 +155,7 @@ async function runPrompt(cluster: Cluster, shutdown: Shutdown): Promise<void> {
   const prompt = new Prompt({
     ...(cluster.exercises && { label: 'EXERCISE' }),
     cli,
-    settings: settingsForEndpoints(cluster.endpoints, cli, cluster.tlsDirectory),
+    settings: promptSettings(cluster, cli),
     commands: COMMANDS,
     launcher: createLauncher(cluster),
     historyFile: join(cluster.dataDirectory, '.prompt-history'),

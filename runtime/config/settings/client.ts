@@ -11,6 +11,13 @@ export const CLIENT_SETTINGS = {
       'directory, its proxies are the default.',
     parser: parsers.endpointsOrUrls,
   }),
+  proxyOnly: setting('RELEVO_PROXY_ONLY', {
+    default: 'false',
+    description:
+      'With `true`, the command talks only to its endpoints. Otherwise it turns to the nodes while no proxy answers. ' +
+      'It takes them from NODES, unless the endpoints come from another place, such as a flag.',
+    parser: parsers.boolean,
+  }),
   timeoutMs: setting('RELEVO_TIMEOUT', {
     default: '30s',
     description:

@@ -3,18 +3,22 @@
  * first use. A command with other endpoints or another user gets a separate connection.
  */
 import type { ConnectOptions, RelevoClient } from '../index.js';
+import { ClusterStatus } from './cluster/cluster-status.js';
 import { StatusUnavailable } from './cluster/status-client.js';
 import type { Settings } from './settings.js';
-import type { StatusReader, CliEnvironment } from './environment.js';
+import type { CliEnvironment } from './environment.js';
 
 const CLIENT_NAME = 'relevo';
 const CLOSE_TIMEOUT_MS = 1_000;
 const WAIT_MESSAGE_DELAY_MS = 1_000;
+const STATUS_TIMEOUT_MS = 1_000;
 
 export class Connections {
   readonly #cli: CliEnvironment;
   readonly #clients = new Map<string, Promise<RelevoClient>>();
-  readonly #statusClients = new Map<string, StatusReader>();
+  readonly #statusClients = new Map<string, ClusterStatus>();
+  /** The last settings that led to the cluster of the working directory. */
+  #local: Settings | null = null;
 
   constructor(cli: CliEnvironment) {
     this.#cli = cli;
@@ -24,10 +28,14 @@ export class Connections {
   client(settings: Settings, signal: AbortSignal): Promise<RelevoClient> {
     const { endpoints, clusterId, unreachableReason, timeoutMs, tls, plaintext, user } = settings;
     if (unreachableReason !== null) return Promise.reject(new StatusUnavailable(unreachableReason));
-    const key = cacheKey(settings);
+    const key = JSON.stringify([cacheKey(settings), user]);
     const cached = this.#clients.get(key);
     if (cached !== undefined) return cached;
+    const { nodes, identity } = this.status(settings);
     const options: ConnectOptions = {
+      proxyOnly: settings.proxyOnly,
+      nodes,
+      ...(identity !== null && { nodesOf: identity }),
       name: CLIENT_NAME,
       timeoutMs,
       signal,
@@ -45,13 +53,31 @@ export class Connections {
   }
 
   /** Returns the client for admin requests. Throws a `StatusUnavailable` if the settings show that no cluster runs. */
-  status(settings: Settings): StatusReader {
-    const { endpoints, clusterId, unreachableReason, tls } = settings;
+  status(settings: Settings): ClusterStatus {
+    const { areEndpointsGiven, clusterId, unreachableReason } = settings;
     if (unreachableReason !== null) throw new StatusUnavailable(unreachableReason);
+    if (!areEndpointsGiven && clusterId !== null) this.#local = settings;
     const key = cacheKey(settings);
-    const status = this.#statusClients.get(key) ?? this.#cli.openStatus(endpoints, tls, clusterId);
+    const status =
+      this.#statusClients.get(key) ?? new ClusterStatus(settings, this.#cli.openStatus);
     this.#statusClients.set(key, status);
     return status;
+  }
+
+  /**
+   * Each line of a prompt looks for the cluster of the working directory, and finds none after the end of a proxy that
+   * was started by hand. This returns the settings with the earlier cluster, if its nodes still answer.
+   */
+  async keepLocalCluster(settings: Settings): Promise<Settings> {
+    if (this.#local === null || settings.areEndpointsGiven || settings.clusterId !== null)
+      return settings;
+
+    const { endpoints, nodes, clusterId } = this.#local;
+    const kept = { ...settings, endpoints, nodes, clusterId, unreachableReason: null };
+    const report = await this.status(kept)
+      .read(STATUS_TIMEOUT_MS)
+      .catch(() => null);
+    return report?.proxyProblem === undefined ? settings : kept;
   }
 
   /** Tells a person what the command is waiting for. A script needs no message; it waits for the timeout. */
@@ -77,6 +103,6 @@ export class Connections {
   }
 }
 
-function cacheKey({ endpoints, clusterId, tls, plaintext, user }: Settings): string {
-  return JSON.stringify([endpoints, clusterId, tls, plaintext, user]);
+function cacheKey({ endpoints, clusterId, tls, plaintext, proxyOnly }: Settings): string {
+  return JSON.stringify([endpoints, clusterId, tls, plaintext, proxyOnly]);
 }

@@ -3,7 +3,6 @@
  * global options (timeout, user, base64) to the requests, so that no command handles these options itself.
  */
 import { arrayBuffer } from 'node:stream/consumers';
-import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import type {
   HashKeysRequest,
   HashKeysResponse,
@@ -12,13 +11,15 @@ import type {
 import { RelevoError } from '../index.js';
 import type { CallOptions, ReadOptions, RelevoClient, Transfer, WriteOptions } from '../index.js';
 import { parseBytes } from './output/bytes.js';
+import type { ClusterReport, ClusterStatus } from './cluster/cluster-status.js';
 import { AdminRefused } from './cluster/status-client.js';
 import { reportedServices, type Services } from './cluster/services.js';
 import type { Connections } from './connections.js';
 import { Interrupted, PreconditionFailed, type ExitCode } from './exit-code.js';
 import { Printer } from './output/printer.js';
+import { ProxyWarning } from './output/proxy-warning.js';
 import type { Settings } from './settings.js';
-import type { StatusReader, CliEnvironment } from './environment.js';
+import type { CliEnvironment } from './environment.js';
 
 /** As the target of a leadership transfer, this id lets the leader choose its successor. */
 export const ANY_NODE = 0;
@@ -69,6 +70,7 @@ export class Invocation {
   readonly signal: AbortSignal;
   /** When this invocation began, by `cli.now()`. */
   readonly startedMs: number;
+  readonly proxyWarning: ProxyWarning;
   readonly #connections: Connections;
   /** Passes each attempt to connect or to read the status to the outage monitor. */
   readonly #onConnecting: (attempt: Promise<unknown>) => void;
@@ -80,6 +82,7 @@ export class Invocation {
     signal: AbortSignal,
     launcher?: Launcher,
     onConnecting: (attempt: Promise<unknown>) => void = () => undefined,
+    proxyWarning = new ProxyWarning(cli.stderr),
   ) {
     this.settings = settings;
     this.cli = cli;
@@ -87,6 +90,7 @@ export class Invocation {
     this.print = new Printer(settings.format, cli);
     this.signal = signal;
     this.startedMs = cli.now();
+    this.proxyWarning = proxyWarning;
     this.#connections = connections;
     this.#onConnecting = onConnecting;
   }
@@ -101,20 +105,24 @@ export class Invocation {
       either,
       this.launcher,
       this.#onConnecting,
+      this.proxyWarning,
     );
   }
 
   /** Returns the library's client, and connects on first use. */
   async client(): Promise<RelevoClient> {
     const client = await this.#reportAttempt(this.#connections.client(this.settings, this.signal));
+    this.proxyWarning.check(client);
     const { user, endpoints } = this.settings;
     if (user !== null && client.token !== undefined) this.cli.onLogin?.(user, endpoints);
     return client;
   }
 
   /** Reads the state of every node, as the answering proxy or node knows it. The timeout applies to each endpoint. */
-  status(timeoutMs = this.settings.timeoutMs): Promise<ClusterView> {
-    return this.#reportAttempt(this.#callAdmin((admin) => admin.read(timeoutMs)));
+  async status(timeoutMs = this.settings.timeoutMs): Promise<ClusterReport> {
+    const report = await this.#reportAttempt(this.#callAdmin((admin) => admin.read(timeoutMs)));
+    this.proxyWarning.report(report.proxyProblem);
+    return report;
   }
 
   /** Lists the processes of the launcher, or else the nodes that the cluster reports. */
@@ -134,7 +142,9 @@ export class Invocation {
     });
   }
 
-  members(): Promise<MemberList> {
+  async members(): Promise<MemberList> {
+    // The status shows who can be asked.
+    if (this.#connections.status(this.settings).hasChoice) await this.status();
     const list = this.#callAdmin((admin, timeoutMs) =>
       admin.members(timeoutMs).catch(async (error: unknown) => {
         // Only etcd asks for a login here. The first attempt has no token, because a login needs a leader.
@@ -206,7 +216,7 @@ export class Invocation {
 
   /** Sends an admin request, and rejects at once at Ctrl+C. A request that was already sent is not cancelled. */
   #callAdmin<Value>(
-    send: (admin: StatusReader, timeoutMs: number) => Promise<Value>,
+    send: (admin: ClusterStatus, timeoutMs: number) => Promise<Value>,
   ): Promise<Value> {
     if (this.signal.aborted) return Promise.reject(new Interrupted());
     return new Promise((resolve, reject) => {

@@ -37,6 +37,8 @@ export interface CommandContext {
   readonly signal: AbortSignal;
   /** The first paragraph of the help. */
   readonly summary: string;
+  /** The settings of the prompt or the script in which the command is a line. */
+  readonly settings?: Settings;
   /** The default format of answers. */
   readonly format?: OutputFormat;
 }
@@ -186,14 +188,22 @@ async function invoke(
   const options = parser.optsWithGlobals();
   refuseUnusedOptions(options, command.name, parser.args[0]);
   const settings = await resolveSettings(options, context);
-  if (command.failsFast === true) requireProxy(context, settings.endpoints);
+  if (command.failsFast === true) requireProxy(context, settings);
 
-  const monitor = new OutageMonitor(settings, cli, command.failsFast === true, launcher);
+  const monitor = new OutageMonitor(
+    settings,
+    cli,
+    connections,
+    command.failsFast === true,
+    launcher,
+  );
   const running = monitor.run(context.signal, async (signal) => {
     const { onConnecting } = monitor;
     const invocation = new Invocation(settings, cli, connections, signal, launcher, onConnecting);
     try {
-      return await command.run(invocation, parser.processedArgs, options);
+      const exit = await command.run(invocation, parser.processedArgs, options);
+      invocation.proxyWarning.check();
+      return exit;
     } catch (error) {
       throw await withPermissions(error, invocation);
     }
@@ -234,11 +244,19 @@ async function withRescueAdvice(
 /** With `--via NAME`, the address of that node replaces the endpoints. */
 async function resolveSettings(
   options: Options,
-  { cli, connections, signal, launcher }: CommandContext,
+  { cli, connections, signal, launcher, settings: inherited }: CommandContext,
 ): Promise<Settings> {
-  const settings = loadSettings(await withPassword(options, cli, signal), cli);
+  const loaded = loadSettings(await withPassword(options, cli, signal), cli);
+  // A line gets the prompt's endpoints as a variable, which would seem to belong to any NODES in the environment.
+  const isInherited =
+    loaded.areEndpointsGiven && (options['endpoints'] ?? options['node']) === undefined;
+  const settings =
+    inherited !== undefined && isInherited
+      ? { ...loaded, nodes: inherited.nodes, areEndpointsGiven: inherited.areEndpointsGiven }
+      : await connections.keepLocalCluster(loaded);
   const { via } = options;
-  if (typeof via !== 'string' || via === 'proxy') return settings;
+  if (typeof via !== 'string') return settings;
+  if (via === 'proxy') return { ...settings, proxyOnly: true };
 
   const services = await new Invocation(settings, cli, connections, signal, launcher).services();
   const { name, address, state, overEtcd } = await findNode(services, via);
@@ -249,15 +267,19 @@ async function resolveSettings(
   // Without a launcher, the node may only be cut off from the proxy.
   if (launcher !== undefined && state === 'stopped')
     throw new PreconditionFailed(`${name} is stopped; try: start ${name}`);
-  return { ...settings, endpoints: [address] };
+  return { ...settings, endpoints: [address], areEndpointsGiven: true, proxyOnly: true };
 }
 
 /**
- * Throws if the launcher knows that all endpoints are proxies that do not run.
+ * Throws if the launcher knows that all endpoints are proxies that do not run, and that no node can answer instead.
  * A request would wait for its whole timeout.
  */
-function requireProxy({ launcher }: CommandContext, endpoints: readonly string[]): void {
-  const down = (launcher?.services().all ?? []).filter(
+function requireProxy({ launcher }: CommandContext, { endpoints, proxyOnly }: Settings): void {
+  const services = launcher?.services().all ?? [];
+  if (!proxyOnly && services.some(({ node, state }) => node !== null && state === 'running'))
+    return;
+
+  const down = services.filter(
     ({ node, address, state }) =>
       node === null && endpoints.includes(address) && state !== 'running',
   );

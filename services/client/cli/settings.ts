@@ -52,6 +52,7 @@ export function addGlobalOptions(parser: Parser, format: OutputFormat = 'table')
       'connect to a node instead of a proxy; give its port, host or host:port. A port as the first argument means the same',
     )
     .option('--via <name>', 'like --node, but find the address of the node by its name')
+    .option('--proxy-only', 'do not turn to the nodes while no proxy answers (RELEVO_PROXY_ONLY)')
     .option(
       '--timeout <time>',
       'time limit of each call, such as 500ms (RELEVO_TIMEOUT; default: 30s)',
@@ -95,8 +96,10 @@ export function loadSettings(options: Options, cli: CliEnvironment): Settings {
       ? (normalizeEndpoint(node, DEFAULT_PORT) ?? node)
       : options['endpoints'];
   const argv = toArgv({ ...options, endpoints }, CONFIG_FLAGS);
+  if (options['proxyOnly'] === true) argv.push('--proxy-only');
   return {
     ...loadClientConfig(argv, cli.environment, cli.directory, cli.userDirectory),
+    ...(typeof node === 'string' && { proxyOnly: true }),
     format: output as OutputFormat,
     requestId: typeof id === 'string' ? id : null,
     keysAreBase64: options['key64'] === true,

@@ -27,6 +27,13 @@ test('the first state shows the leader and the nodes that are down; an equal sta
   expect(changes.update([ada, bob, down(cy)])).toEqual([]);
 });
 
+test('the loss and the return of the proxy are each reported once', () => {
+  const events = [undefined, 'gone', 'gone', undefined].flatMap((each) =>
+    changes.updateProxy(each),
+  );
+  expect(events).toEqual([{ event: 'no-proxy', reason: 'gone' }, { event: 'proxy-back' }]);
+});
+
 test('a silent leader is replaced, counts as down later, and comes back with its old term', () => {
   const next = { ...bob, leaderTerm: 2 };
   expect(changes.update([ada, next, cy])).toMatchObject([

@@ -28,6 +28,7 @@ export class ClusterChanges {
   #formerLeaderId: number | null = null;
   #hasMajority = true;
   #lastPollSucceeded = true;
+  #hasProxy = true;
 
   /** Takes a new status, and returns what has changed. */
   update(nodes: readonly NodeStatus[], handover?: Handover): ClusterEvent[] {
@@ -42,6 +43,16 @@ export class ClusterChanges {
       ...nodes.flatMap((node) => this.#compareNode(node, before, newHandover)),
       ...this.#updateMajority(nodes),
       ...this.#updateLeader(nodes, newHandover),
+    ];
+  }
+
+  /** Takes why no proxy gave the status, or undefined if one did. Only a change gives an event. */
+  updateProxy(problem: string | undefined): ClusterEvent[] {
+    const hadProxy = this.#hasProxy;
+    this.#hasProxy = problem === undefined;
+    if (this.#hasProxy === hadProxy) return [];
+    return [
+      problem === undefined ? { event: 'proxy-back' } : { event: 'no-proxy', reason: problem },
     ];
   }
 

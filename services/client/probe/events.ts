@@ -19,7 +19,8 @@ export type ClusterEvent =
   | (NodeName & { readonly event: 'node-problem'; readonly problem: string })
   | (NodeName & { readonly event: 'node-back' | 'node-added' | 'node-removed' })
   | { readonly event: 'no-majority'; readonly answering: number; readonly voters: number }
-  | { readonly event: 'no-status'; readonly reason: string };
+  | { readonly event: 'proxy-back' }
+  | { readonly event: 'no-status' | 'no-proxy'; readonly reason: string };
 
 /** A difference between the stored data and the answers that the client got. It affects `count` writes. */
 export interface Violation {

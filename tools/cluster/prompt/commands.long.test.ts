@@ -70,8 +70,8 @@ test('the prompt takes the words that people try', async () => {
     expect(await type('kill -9 the master')).toContain('elected');
     expect(await type('inspect leader')).toMatch(/put a = 2\n +\(/);
     await type('kill proxy');
-    expect(await type('get a')).toContain('try: start proxy');
     await type('kill all');
+    expect(await type('get a')).toContain('try: start proxy');
     expect(stopped()).toEqual(['ada', 'bob', 'cy', 'proxy']);
     expect(await type('get a --via bob')).toContain('bob is stopped; try: start bob');
     expect((await type('start all')).match(/is back/g)).toHaveLength(4);

@@ -1,5 +1,12 @@
 /** Gives the command line control of the processes of `npm start`. The commands are in services/client/cli/commands. */
-import { PreconditionFailed, withLoginAdvice, type Launcher } from '#services/client/cli/index.js';
+import {
+  PreconditionFailed,
+  settingsForEndpoints,
+  withLoginAdvice,
+  type CliEnvironment,
+  type Launcher,
+  type Settings,
+} from '#services/client/cli/index.js';
 import type { Cluster } from '../cluster.js';
 import { ClusterError } from '../error.js';
 import { wrapLines } from '../wrap.js';
@@ -7,6 +14,12 @@ import { logActions } from './log-actions.js';
 import { networkActions } from './network-actions.js';
 import { memberActions, processActions } from './process-actions.js';
 import { listServices } from './targets.js';
+
+/** The settings of the prompt, which knows the nodes even if the proxy dies before the first command. */
+export function promptSettings(cluster: Cluster, cli: CliEnvironment): Settings {
+  const settings = settingsForEndpoints(cluster.endpoints, cli, cluster.tlsDirectory);
+  return { ...settings, nodes: cluster.nodeAddresses };
+}
 
 export function createLauncher(cluster: Cluster): Launcher {
   const actions = {

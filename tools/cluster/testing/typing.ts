@@ -1,9 +1,9 @@
 /** Types lines at the prompt of a real cluster, as on a terminal with 80 columns. */
 import { Connections } from '#services/client/cli/connections.js';
-import { COMMANDS, settingsForEndpoints, terminalEnvironment } from '#services/client/cli/index.js';
+import { COMMANDS, terminalEnvironment } from '#services/client/cli/index.js';
 import { runLine } from '#services/client/cli/prompt/run-line.js';
 import type { Cluster } from '../cluster.js';
-import { createLauncher } from '../prompt/launcher.js';
+import { createLauncher, promptSettings } from '../prompt/launcher.js';
 
 const TERMINAL = terminalEnvironment();
 
@@ -27,7 +27,7 @@ export async function withPrompt(
     stderr: output,
   };
   const connections = new Connections(cli);
-  const settings = settingsForEndpoints(cluster.endpoints, cli, cluster.tlsDirectory);
+  const settings = promptSettings(cluster, cli);
   const launcher = program === 'npm start' ? createLauncher(cluster) : undefined;
   const context = { cli, connections, settings, commands: COMMANDS, launcher };
   try {

@@ -1,5 +1,6 @@
 /**
- * What `relevo cluster` and `relevo doctor` advise if the nodes belong to several clusters, or wait for other nodes.
+ * What `relevo cluster` and `relevo doctor` advise if the proxy is gone, or if the nodes belong to several clusters,
+ * or wait for other nodes.
  */
 import { formatTime } from '#core/kv/index.js';
 import type { NodeState } from '#core/envelope/frames.js';
@@ -7,6 +8,8 @@ import { hasLeader, nameCluster, type SeenCluster } from '#core/identity/seen-cl
 import type { ClusterConflict } from '#proto/generated/relevo/v1/admin.js';
 import { parseNodeList } from '#runtime/config/index.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
+import type { Invocation } from '../invocation.js';
+import { explainDownProcess } from './connection-causes.js';
 
 const RUNBOOK = 'docs/runbooks.md#quorum-lost';
 
@@ -44,6 +47,18 @@ function stopCommand({ nodeId, name, members, dataDirectory, processId }: NodeSt
   const host = parseNodeList(members)?.find(({ id }) => id === nodeId)?.host ?? 'its host';
   const isInstalled = dataDirectory === '/var/lib/relevo/data';
   return `on ${host}, run: ${isInstalled ? 'sudo systemctl disable --now relevo-node' : `kill ${processId}`}`;
+}
+
+/** Says what to do about a proxy that is gone. */
+export function adviseOnProxy({ settings, launcher }: Invocation): string {
+  const proxy = launcher?.services().all.find(({ address }) => address === settings.endpoints[0]);
+  if (proxy !== undefined && proxy.state !== 'running') return explainDownProcess(proxy);
+
+  const isAddressKnown = settings.areEndpointsGiven || settings.clusterId !== null;
+  const remedy = isAddressKnown
+    ? 'clients of etcd and the dashboard need one'
+    : 'if it runs on another host, set RELEVO_ENDPOINTS to its address';
+  return `${remedy}. To bring it back, see docs/runbooks.md#proxy-lost`;
 }
 
 /** Says what to do for a cluster that does not serve. Its running nodes have a problem too, but need no repair. */

@@ -5,17 +5,19 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { status, type ServiceError } from '@grpc/grpc-js';
+import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import { parseEndpoint } from '#runtime/config/index.js';
 import { connectionCauses, isPartitioned, mayNodeBeRestarting } from './connection-causes.js';
 import { streamEnd } from '#runtime/rpc/transport/stream-end.js';
 import { probeCause } from '#runtime/rpc/transport/port-probe.js';
 import { hasCode, RelevoError } from '../../index.js';
+import type { Connections } from '../connections.js';
 import type { CliEnvironment } from '../environment.js';
 import { printable } from '#core/text/safe-text.js';
 import { ExitCode, Interrupted } from '../exit-code.js';
 import type { Launcher } from '../invocation.js';
 import type { Settings } from '../settings.js';
-import { StatusUnavailable, WrongCluster } from './status-client.js';
+import { NoAnswer, StatusUnavailable, WrongCluster } from './status-client.js';
 
 /** The first check waits longer than a failover takes, but the user still gets the error within 10 s. */
 const FIRST_CHECK_MS = 5_000;
@@ -25,6 +27,7 @@ const CHECK_INTERVAL_MS = 1_000;
 export class OutageMonitor {
   readonly #settings: Settings;
   readonly #cli: CliEnvironment;
+  readonly #connections: Connections;
   readonly #launcher: Launcher | undefined;
   /** Whether a loss of quorum aborts the command after it has connected. A stale read needs no quorum. */
   readonly #failsFast: boolean;
@@ -35,9 +38,16 @@ export class OutageMonitor {
   /** Why the monitor aborted the command, or null if it did not. */
   #abortReason: Outage | null = null;
 
-  constructor(settings: Settings, cli: CliEnvironment, failsFast: boolean, launcher?: Launcher) {
+  constructor(
+    settings: Settings,
+    cli: CliEnvironment,
+    connections: Connections,
+    failsFast: boolean,
+    launcher?: Launcher,
+  ) {
     this.#settings = settings;
     this.#cli = cli;
+    this.#connections = connections;
     this.#launcher = launcher;
     this.#failsFast = failsFast && settings.consistency !== 'stale';
   }
@@ -102,9 +112,30 @@ export class OutageMonitor {
 
   /**
    * Returns the outage if it affects all endpoints, and otherwise null. An unreachable endpoint counts only while the
-   * command is connecting, because later the endpoint may be a proxy that restarts.
+   * command is connecting, because later the endpoint may be a proxy that restarts. If the nodes answer in place of the
+   * proxies, only their state counts.
    */
   async #findOutage(isConnecting: () => boolean): Promise<Outage | null> {
+    const cluster = this.#connections.status(this.#settings);
+    const [answer, outage] = await Promise.all([
+      cluster.hasChoice
+        ? cluster.read(CHECK_TIMEOUT_MS).catch((error: unknown) => error as Error)
+        : null,
+      this.#diagnoseEndpoints(isConnecting),
+    ]);
+    if (answer !== null && 'proxyProblem' in answer)
+      return isConnecting() || this.#failsFast ? diagnoseQuorum(answer, this.#launcher) : null;
+
+    if (outage === null || !(answer instanceof NoAnswer) || cluster.nodes.length === 0)
+      return outage;
+    return {
+      ...outage,
+      text: `${outage.text}
+No node answers either: ${cluster.nodes.join(', ')}`,
+    };
+  }
+
+  async #diagnoseEndpoints(isConnecting: () => boolean): Promise<Outage | null> {
     const diagnoses = await Promise.all(
       this.#settings.endpoints.map(async (endpoint) => {
         const outage = await diagnoseEndpoint(endpoint, this.#settings, this.#cli, this.#launcher);
@@ -153,6 +184,14 @@ interface Diagnosis extends Outage {
   readonly kind: 'unreachable' | 'no-quorum';
 }
 
+/** Returns null if a majority of the nodes is connected. */
+function diagnoseQuorum(view: ClusterView, launcher: Launcher | undefined): Diagnosis | null {
+  if (!isPartitioned(view)) return null;
+  const heading = 'the cluster is not available, because too few nodes are connected:';
+  const text = [heading, ...connectionCauses(view, launcher?.services().all)].join('\n  ');
+  return { kind: 'no-quorum', text, mayBeTransient: mayNodeBeRestarting(view) };
+}
+
 /** Returns null if the endpoint works, or if the cause is unknown. */
 async function diagnoseEndpoint(
   endpoint: string,
@@ -164,12 +203,7 @@ async function diagnoseEndpoint(
   const portProbe = probeCause({ kind: 'proxy', host, port, otherPort: null });
   const reader = cli.openStatus([endpoint], tls, clusterId);
   try {
-    const view = await reader.read(CHECK_TIMEOUT_MS);
-    const heading = 'the cluster is not available, because too few nodes are connected:';
-    const text = [heading, ...connectionCauses(view, launcher?.services().all)].join('\n  ');
-    return isPartitioned(view)
-      ? { kind: 'no-quorum', text, mayBeTransient: mayNodeBeRestarting(view) }
-      : null;
+    return diagnoseQuorum(await reader.read(CHECK_TIMEOUT_MS), launcher);
   } catch (error) {
     if (error instanceof WrongCluster)
       return {
@@ -184,7 +218,8 @@ async function diagnoseEndpoint(
     // The TCP probe returns null for an open port. A timeout then means that the proxy is busy, and a refused
     // connection means that the proxy has just started. Neither is an outage.
     const isTransient = failure.code === status.DEADLINE_EXCEEDED || end.refused;
-    const text = (await portProbe)?.text ?? (isTransient ? null : end.message);
+    const { message } = error instanceof NoAnswer ? error : end;
+    const text = (await portProbe)?.text ?? (isTransient ? null : message);
     if (text === null) return null;
     return { kind: 'unreachable', text: `cannot connect: ${text}`, mayBeTransient: end.refused };
   } finally {

@@ -1,8 +1,34 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
-import { Server, ServerCredentials, type sendUnaryData } from '@grpc/grpc-js';
+import { Server, ServerCredentials, status, type sendUnaryData } from '@grpc/grpc-js';
 import { AdminService, ClusterResponse } from '#proto/generated/relevo/v1/admin.js';
-import { StatusClient } from './status-client.js';
+import { NoAnswer, StatusClient } from './status-client.js';
+
+const listen = (server: Server): Promise<number> =>
+  new Promise((resolve) => {
+    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, port) => resolve(port));
+  });
+
+test.each([
+  [status.UNAVAILABLE, 'Connection dropped', true],
+  [status.UNAVAILABLE, 'No connection established. Last error: certificate revoked', false],
+  [status.PERMISSION_DENIED, 'go away', false],
+])('the status %i with "%s" is an outage: %s', async (code, details, isOutage) => {
+  const server = new Server();
+  const cluster = (_: unknown, respond: sendUnaryData<ClusterResponse>): void =>
+    respond({ code, details });
+  server.addService({ cluster: AdminService.cluster }, { cluster });
+  const address = `127.0.0.1:${await listen(server)}`;
+  const client = new StatusClient([address]);
+  const error = await client.read(3_600_000).catch((failure: unknown) => failure);
+  client.close();
+  server.forceShutdown();
+  expect(error instanceof NoAnswer).toBe(isOutage);
+  expect(error).toHaveProperty(
+    'message',
+    isOutage ? `there is no connection to ${address}` : details,
+  );
+});
 
 test('an endpoint that accepts no connection does not use up the timeout', async () => {
   const sockets: Socket[] = [];
@@ -12,9 +38,7 @@ test('an endpoint that accepts no connection does not use up the timeout', async
   const cluster = (_: unknown, respond: sendUnaryData<ClusterResponse>): void =>
     respond(null, { ...ClusterResponse.decode(new Uint8Array(0)), servedBy: 'second' });
   server.addService({ cluster: AdminService.cluster }, { cluster });
-  const port = await new Promise<number>((resolve) => {
-    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, got) => resolve(got));
-  });
+  const port = await listen(server);
   const ports = [(silent.address() as AddressInfo).port, port];
   const client = new StatusClient(ports.map((each) => `127.0.0.1:${each}`));
   const { servedBy } = await client.read(3_600_000);

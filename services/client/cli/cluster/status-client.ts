@@ -15,7 +15,7 @@ import { loadIdentity } from '../../library/tls.js';
 import { adminClient, evaluateHealth, type ClusterView } from '#runtime/rpc/admin/admin.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
-import { explainWrongServer } from '#runtime/rpc/transport/stream-end.js';
+import { explainWrongServer, streamEnd } from '#runtime/rpc/transport/stream-end.js';
 import type {
   AdminClient,
   ClusterResponse,
@@ -40,6 +40,16 @@ export class WrongCluster extends Error {
 export class StatusUnavailable extends Error {
   override readonly name = 'StatusUnavailable';
 }
+
+/** Each endpoint is gone or silent. None has answered with an error, or has rejected this client. */
+export class NoAnswer extends StatusUnavailable {
+  /** True if the call has timed out. */
+  get isSilent(): boolean {
+    return (this.cause as ServiceError).code === status.DEADLINE_EXCEEDED;
+  }
+}
+
+export const describeSilence = (address: string): string => `${address} does not answer`;
 
 /** The cluster refused the request. The message says why. */
 export class AdminRefused extends Error {
@@ -122,6 +132,7 @@ export class StatusClient {
     call: UnaryCall<Response>,
   ): Promise<Response> {
     let lastError: unknown = 'there are no endpoints';
+    const failures: { isOutage: boolean; text: string }[] = [];
     const endpointCount = this.#clients.length;
     const clients = [...this.#clients.entries()];
     const order = [
@@ -147,12 +158,27 @@ export class StatusClient {
           this.#endpoints[index] ?? '',
           (error as Partial<ServiceError>).details ?? '',
         );
+        const outage = describeOutage(this.#endpoints[index] ?? '', error as ServiceError);
+        failures.push({ isOutage: outage !== null, text: outage ?? describeError(error) });
         lastError = advice === null ? error : new WrongCluster(advice);
       }
     }
     if (lastError instanceof WrongCluster) throw lastError;
-    throw new StatusUnavailable(describeError(lastError), { cause: lastError });
+    const Failure = failures.every(({ isOutage }) => isOutage) ? NoAnswer : StatusUnavailable;
+    throw new Failure(failures.map(({ text }) => text).join('; '), { cause: lastError });
   }
+}
+
+/** Says in plain words that a server is gone or silent. Returns null for any other error, such as one of TLS. */
+function describeOutage(address: string, error: ServiceError): string | null {
+  if (readOutcome(error) !== undefined) return null;
+  if (error.code === status.DEADLINE_EXCEEDED) return describeSilence(address);
+
+  const isBroken = error.code === status.UNAVAILABLE || error.code === status.CANCELLED;
+  if (!isBroken || /certificate|SSL routines|Protocol /.test(error.details)) return null;
+  if (error.details.includes('Name resolution')) return `the name of ${address} does not resolve`;
+  const { refused, message } = streamEnd(address, error);
+  return refused ? message : `there is no connection to ${address}`;
 }
 
 /** Whether the endpoint neither accepts nor refuses a connection in time. */

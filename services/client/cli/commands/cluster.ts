@@ -9,13 +9,14 @@ import { readFileValidity } from '#runtime/tls/index.js';
 import { healthText, isHalted, type ClusterView } from '#runtime/rpc/admin/admin.js';
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { CLOCK_REMEDY, describeClockSkew, listClocks } from '../cluster/clock-skew.js';
+import type { ClusterReport } from '../cluster/cluster-status.js';
 import { connectionCauses, explainDownProcess } from '../cluster/connection-causes.js';
 import { explainFailover, explainTimeouts } from '../cluster/failover-text.js';
 import type { NodeView } from '#proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
 import { printableRelease } from '#core/identity/versions.js';
 import type { Invocation } from '../invocation.js';
-import { adviseOnOutage, describeConflict } from '../cluster/outage-advice.js';
+import { adviseOnOutage, adviseOnProxy, describeConflict } from '../cluster/outage-advice.js';
 import { describeQuotaUsage } from '../cluster/quota-usage.js';
 import type { Service } from '../cluster/services.js';
 import { describeNode, findNodeName } from '../cluster/status-client.js';
@@ -71,7 +72,7 @@ export const cluster: Command<[], { watch?: true }> = {
   aliases: ['status', 'nodes', 'ps', 'health', 'info'],
   usage: '',
   summary:
-    'show the role, health, log and address of each node; exit code 0 if all are healthy, 5 to 7 if not, 1 for two clusters',
+    'show the role, health, log and address of each node; exit code 0 if all are healthy, 5 to 7 if not, 3 if no proxy answers, 1 for two clusters',
   options(parser) {
     parser.option('-w, --watch', 'refresh the table until you press Ctrl+C');
   },
@@ -87,7 +88,7 @@ export const cluster: Command<[], { watch?: true }> = {
   },
 };
 
-interface Status extends ClusterView {
+interface Status extends ClusterReport {
   /** How far the wall clock of the answering process is ahead of this host's. */
   readonly clockAheadMs: number;
 }
@@ -252,7 +253,8 @@ function failoverLines(view: ClusterView): readonly string[] {
   );
 }
 
-function printStatus({ print, cli, launcher }: Invocation, status: Status): ExitCode {
+function printStatus(invocation: Invocation, status: Status): ExitCode {
+  const { print, cli, launcher } = invocation;
   if (print.format === 'json') {
     print.json({ ...status, nodes: status.nodes.map(nodeJson) });
   } else if (print.format === 'ndjson') {
@@ -272,5 +274,8 @@ function printStatus({ print, cli, launcher }: Invocation, status: Status): Exit
   if (status.conflict !== undefined)
     for (const line of describeConflict(status.conflict)) print.note(line);
   else if (!status.health.serves) print.note(adviseOnOutage(status));
-  return exitCodeForHealth(status);
+  if (status.proxyProblem === undefined) return exitCodeForHealth(status);
+
+  print.note(`no proxy answers: ${adviseOnProxy(invocation)}`);
+  return ExitCode.unavailable;
 }

@@ -43,11 +43,14 @@ import {
 } from '../doctor/finding.js';
 import { checkReachability, type Target } from '../doctor/reachability.js';
 import { ExitCode, exitCodeForHealth, UsageError } from '../exit-code.js';
+import { isFromNode } from '../cluster/cluster-status.js';
+import { adviseOnProxy } from '../cluster/outage-advice.js';
 import { StatusUnavailable } from '../cluster/status-client.js';
 import type { Command } from '../command.js';
 
 const ROLES: readonly HostRole[] = ['node', 'proxy', 'client'];
 const NODE_MAJOR_MIN = 20;
+const STATUS_TIMEOUT_MS = 1_000;
 
 type DoctorOptions = Partial<Record<'as' | 'endpoints' | 'node', string>>;
 
@@ -55,7 +58,7 @@ export const doctor: Command<[], DoctorOptions> = {
   name: 'doctor',
   usage: '',
   summary:
-    'check this host, its connections and the cluster for problems; exit code 5 to 7 for unhealthy nodes, 3 if nothing answers, 1 for any other problem or warning',
+    'check this host, its connections and the cluster for problems; exit code 5 to 7 for unhealthy nodes, 3 if no proxy or nothing answers, 1 for any other problem or warning',
   options(parser) {
     parser.option(
       '--as <role>',
@@ -72,9 +75,9 @@ export const doctor: Command<[], DoctorOptions> = {
     if (print.isJson) print.json(findings);
     else for (const finding of findings) print.line(formatFinding(invocation, finding));
 
+    if (isUnavailable) return ExitCode.unavailable;
     const health = view === null ? ExitCode.ok : exitCodeForHealth(view);
     if (health !== ExitCode.ok) return health;
-    if (isUnavailable) return ExitCode.unavailable;
     const isWell = findings.every(({ grade }) => grade === 'ok' || grade === 'skipped');
     return isWell ? ExitCode.ok : ExitCode.negative;
   },
@@ -136,7 +139,7 @@ interface DoctorReport {
   readonly findings: readonly Finding[];
   /** The state of the cluster, or null if no process answered or none was queried. */
   readonly view: ClusterView | null;
-  /** Whether processes were queried, and none of them can be used. */
+  /** Whether processes were queried, and no proxy or none of them can be used. */
   readonly isUnavailable: boolean;
 }
 
@@ -192,6 +195,10 @@ async function checkCluster(
   const answers = await queryTargets(invocation, plan);
   if (answers === null) return { findings: [CLUSTER_SKIPPED], view: null, isUnavailable: false };
 
+  const withoutProxy =
+    plan.kind === 'ask-proxies' && (await checkWithoutProxy(invocation, answers));
+  if (withoutProxy) return withoutProxy;
+
   const view = combineAnswers(plan, answers);
   if (view === null) {
     const findings = [
@@ -217,6 +224,20 @@ async function checkCluster(
   );
   if (plan.kind === 'ask-proxies') findings.push(checkArchive(views.map((each) => each?.archive)));
   return { findings, view, isUnavailable: false };
+}
+
+/** Reports the lost proxy and the state of the nodes. Returns null if a proxy answers, or if no node does. */
+async function checkWithoutProxy(
+  invocation: Invocation,
+  answers: readonly Answer[],
+): Promise<DoctorReport | null> {
+  const views = viewsOf(answers);
+  if (views.length === answers.length || !views.every(isFromNode)) return null;
+
+  const view = await invocation.status(STATUS_TIMEOUT_MS).catch(() => null);
+  if (view?.proxyProblem === undefined) return null;
+  const proxy = badFinding('proxy', view.proxyProblem, adviseOnProxy(invocation));
+  return { findings: [proxy, ...checkHealth(view)], view, isUnavailable: true };
 }
 
 const CLUSTER_SKIPPED = skippedFinding(

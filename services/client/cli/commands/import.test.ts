@@ -33,6 +33,19 @@ async function state(prefix = ''): Promise<Record<string, string>> {
   return Object.fromEntries(pairs.map(({ keyText, text }) => [keyText.slice(prefix.length), text]));
 }
 
+test('an import refuses to write past a proxy that is cut off, and so knows no node', async () => {
+  world.cluster = { clusterId: 'relevo', servedBy: 'proxy', queued: 0, nodes: [] };
+  const { connect } = world;
+  world.connect = async (endpoints, options) => {
+    const atNode = await connect(endpoints, options);
+    Object.defineProperty(atNode.cluster, 'proxyProblem', { value: 'it is cut off' });
+    return atNode;
+  };
+  const { exit, err } = await importFile('a.env', 'a=1');
+  expect([exit, await state()]).toEqual([3, {}]);
+  expect(err).toContain('need the status of the cluster: it is cut off');
+});
+
 const LONG = '12345678901234567890';
 const ALIAS_BOMB = Array.from(
   { length: 12 },

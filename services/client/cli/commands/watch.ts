@@ -37,6 +37,7 @@ export const watch: Command<[string?], { from?: Moment; count?: number; current?
       if (!hasStarted && invocation.print.isInteractive)
         invocation.print.line(invocation.print.colors.dim(`changes after rev ${revision}`));
       hasStarted = true;
+      invocation.proxyWarning.check();
       for (const change of changes) {
         printChange(invocation, change);
         remaining -= 1;

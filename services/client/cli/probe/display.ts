@@ -18,6 +18,8 @@ const EVENT_COLORS = {
   'node-down': 'yellow',
   'node-problem': 'yellow',
   'no-status': 'yellow',
+  'no-proxy': 'yellow',
+  'proxy-back': 'green',
   pause: 'yellow',
   'no-majority': 'red',
   'write-failed': 'red',
@@ -133,6 +135,10 @@ function describeEvent(event: ProbeEvent): string {
       return `${formatNode(event)} was removed from the cluster`;
     case 'no-majority':
       return `no majority: ${event.answering} of ${event.voters} voters are up, so writes must wait`;
+    case 'no-proxy':
+      return `no proxy answers, so the nodes take the writes: ${event.reason}`;
+    case 'proxy-back':
+      return 'a proxy answers again';
     case 'no-status':
       return `cannot read the state of the nodes: ${event.reason}`;
     case 'pause':

@@ -185,13 +185,19 @@ export class Probe {
 
   async #pollCluster(ended: AbortSignal): Promise<void> {
     const changes = new ClusterChanges();
+    // The warning would break the line with the counters. The event `no-proxy` replaces it.
+    this.#invocation.proxyWarning.suppress();
     let hadLeader = false;
     while (!ended.aborted) {
       let events;
       try {
-        const { nodes, lastFailover } = await this.#invocation.status(STATUS_TIMEOUT_MS);
+        const { nodes, lastFailover, proxyProblem } =
+          await this.#invocation.status(STATUS_TIMEOUT_MS);
         const handover = lastFailover?.cause === 'handover' ? lastFailover : undefined;
-        events = changes.update(nodes.map(toNodeStatus), handover);
+        events = [
+          ...changes.updateProxy(proxyProblem),
+          ...changes.update(nodes.map(toNodeStatus), handover),
+        ];
       } catch (error) {
         if (error instanceof Interrupted) return;
         if (exitCodeForError(error) === null || !(error instanceof Error)) throw error;

@@ -155,7 +155,7 @@ export class Prompt {
     readline.prompt(/* preserveCursor */ true);
   }
 
-  /** Returns a prompt such as `relevo[ada★ t3]> `, with the leader and its term as the proxy knows them. */
+  /** Returns a prompt such as `relevo[ada★ t3]> `, with the leader and its term as the cluster reports them. */
   async #buildPromptText(): Promise<string> {
     const { colors } = this.#print;
     const { label = 'relevo' } = this.#options;
@@ -164,9 +164,11 @@ export class Prompt {
         .status(this.#options.settings)
         .read(STATUS_TIMEOUT_MS);
       const leader = findLeader(response);
-      if (leader !== null) return `${label}[${colors.green(`${leader.name}★`)} t${leader.term}]> `;
+      const end = response.proxyProblem === undefined ? ']> ' : `, ${colors.yellow('no proxy')}]> `;
+      if (leader !== null)
+        return `${label}[${colors.green(`${leader.name}★`)} t${leader.term}${end}`;
       const term = Math.max(0, ...response.nodes.map(({ state }) => state?.term ?? 0));
-      return `${label}[${colors.yellow('no leader')} t${term}]> `;
+      return `${label}[${colors.yellow('no leader')} t${term}${end}`;
     } catch {
       return `${label}> `;
     }

@@ -83,6 +83,7 @@ function createLineEnvironment(cli: CliEnvironment, settings: Settings): CliEnvi
       // Some commands behave differently if the user has chosen a timeout.
       ...(settings.isTimeoutGiven && { RELEVO_TIMEOUT: `${timeoutMs}ms` }),
       RELEVO_CONSISTENCY: consistency,
+      RELEVO_PROXY_ONLY: String(settings.proxyOnly),
       ...(user !== null && { RELEVO_USER: `${user.name}:${user.password}` }),
       TLS_DIR: '',
       RELEVO_TLS_DIR: tlsDirectory ?? '',

@@ -1,6 +1,7 @@
 /** The steps that `undo` and `import` share: show the plan, ask, save it, write, and say how to undo that. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Command as Parser } from 'commander';
+import { NoAnswer, StatusUnavailable } from '../cluster/status-client.js';
 import { ExitCode, exitCodeForError, PreconditionFailed } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { parsePositiveNumber } from '../option-values.js';
@@ -47,14 +48,20 @@ export function addPlanOptions(parser: Parser): Parser {
  * Returns the cluster's id and the state of its newest node, if the status can be read.
  * Nodes report periodically, and a report from before a deletion would show too little room.
  * So this waits a little for a report that has reached `minRevision`.
+ * Throws if no proxy serves and no node gives the status, because the writes would then reach the nodes unchecked.
  */
 export async function readCluster(invocation: Invocation, minRevision = 0) {
   for (let polls = 1; ; polls++) {
-    const view = await invocation.status().catch(() => null);
+    const view = await invocation.status().catch((error: unknown) => {
+      if (error instanceof NoAnswer) throw refuseWithoutStatus(error.message);
+      return null;
+    });
     const states = view?.nodes.flatMap(({ connected, state }) =>
       connected && state ? [state] : [],
     );
     const node = states?.sort((a, b) => a.revision - b.revision).at(-1);
+    const { proxyProblem } = (await invocation.client()).cluster;
+    if (node === undefined && proxyProblem !== null) throw refuseWithoutStatus(proxyProblem);
     if (node?.dataLimitBytes && node.revision < minRevision && polls < STATUS_POLLS_MAX) {
       await pause(STATUS_POLL_MS);
       continue;
@@ -64,6 +71,12 @@ export async function readCluster(invocation: Invocation, minRevision = 0) {
     return { clusterId, node, overEtcd: view?.overEtcd === true };
   }
 }
+
+const refuseWithoutStatus = (problem: string): StatusUnavailable =>
+  new StatusUnavailable(
+    `nothing was changed, because the checks of this command need the status of the cluster: ${problem}. ` +
+      'Repeat it when a proxy serves, or give it a node with --node',
+  );
 
 /** Returns the cluster's revision, or 0 for an empty plan. The user may have no right to read other keys. */
 async function readRevision(invocation: Invocation, { edits: [edit] }: Plan): Promise<number> {

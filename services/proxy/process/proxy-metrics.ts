@@ -147,15 +147,20 @@ function addRequestMetrics(metrics: Metrics, routerView: () => RouterView): void
   );
   metrics.counter(
     'relevo_proxy_requests_total',
-    'Number of answered requests, by outcome: ok, not-done, refused or unknown.',
+    'Number of answered requests, by outcome: ok, not-done, refused, unknown, or cancelled by the caller.',
     () => {
       const { served } = routerView();
-      return REQUEST_TYPES.flatMap((type) =>
-        OUTCOMES.map((outcome) => ({
-          labels: { kind: KIND_LABELS[type], outcome: outcomeName(outcome) },
-          value: served[type].outcomes[outcome] ?? 0,
-        })),
-      );
+      return REQUEST_TYPES.flatMap((type) => {
+        const { outcomes, cancelled } = served[type];
+        const kind = KIND_LABELS[type];
+        return [
+          ...OUTCOMES.map((outcome) => ({
+            labels: { kind, outcome: outcomeName(outcome) },
+            value: outcomes[outcome] ?? 0,
+          })),
+          { labels: { kind, outcome: 'cancelled' }, value: cancelled },
+        ];
+      });
     },
     ['kind', 'outcome'],
   );

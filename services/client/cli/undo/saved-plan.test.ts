@@ -98,6 +98,23 @@ describe('after the answers to the first four of five transactions were lost', (
   });
 });
 
+test.each([
+  ['takes back deletions whose answer was lost', () => (world.node.mute = true), 'a=1 b=1'],
+  [
+    'keeps the same deletions of a program if the request was lost',
+    () => world.node.failNext('Txn', 'unknown', 'timeout'),
+    '',
+  ],
+])('a rollback %s', async (_, fault, expected) => {
+  await write('a=1 b=1');
+  answer('y', fault);
+  const plan = planOf(await withSteppedClock(() => run('undo --rev 2 --timeout 1s')));
+  world.node.mute = false;
+  await client.delete({ all: true });
+  await world.run('undo', '--rollback', plan, '--yes');
+  expect(await state()).toBe(expected);
+});
+
 test('Ctrl+C lets the transactions in flight end, and sends no others', async () => {
   await write('a=1 b=1 c=1 d=1 e=1 f=1');
   await client.delete({ all: true });

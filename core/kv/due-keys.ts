@@ -99,8 +99,3 @@ export function earliestDeadlineIn({ leases }: Contents, range: KeyRange): numbe
     deadlineMs = Math.min(deadlineMs, deadlineOf(lease));
   return deadlineMs;
 }
-
-/** Whether the command gives a key a time to live. The quotes of a key or a value are escaped, so neither can match. */
-export function setsDeadline(body: { readonly text: string }): boolean {
-  return body.text.startsWith('"modify":') && body.text.includes(',"ttl-ms":');
-}

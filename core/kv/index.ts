@@ -26,8 +26,8 @@ export type { SnapshotCursor } from './snapshot/snapshot-cursor.js';
 export { SnapshotMalformed, SnapshotRestorer } from './snapshot/snapshot-restorer.js';
 export { checkedText } from './commands/checked-command.js';
 export type * from './commands/command.js';
-export { isCommand } from './commands/command-names.js';
-export { listKeyRanges, setsDeadline } from './due-keys.js';
+export { isCommand, setsDeadline } from './commands/command-names.js';
+export { listKeyRanges } from './due-keys.js';
 export {
   CommandMalformed,
   decodeCommand,
@@ -87,3 +87,4 @@ export { inRange } from './data/key-range.js';
 export { bytesOfPair, dataBytesOf } from './data/stored-pair.js';
 export { withoutPairs } from './sessions/outline.js';
 export { clampTime, formatTime, parseTime } from './text/time.js';
+export { WantedKeys } from './wanted-keys.js';

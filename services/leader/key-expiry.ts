@@ -9,13 +9,13 @@
  */
 import {
   listKeyRanges,
+  WantedKeys,
   type ByteString,
   type ExpireKey,
   type ExpireKeys,
   type Store,
   type WriteOperation,
 } from '#core/kv/index.js';
-import { WantedKeys } from '#services/node/requests/wanted-keys.js';
 
 /** A watch gets the deletions of one entry in one message, and gRPC's clients accept 4 MiB by default. */
 const BATCH_LIMITS = { keysMax: 1_000, bytesMax: 512 * 1024 };

@@ -5,6 +5,7 @@
 const PREFIXES = {
   'begin-epoch': '"begin-epoch":',
   member: '"member":',
+  modify: '"modify":',
   auth: '"auth":',
   'enable-auth': '"auth":{"change":"enable"',
 };
@@ -19,4 +20,9 @@ interface CommandBody {
 
 export function isCommand(body: CommandBody, name: keyof typeof PREFIXES): boolean {
   return body.startsWith?.(PREFIXES[name]) ?? body.text.startsWith(PREFIXES[name]);
+}
+
+/** Whether the command gives a key a time to live. The quotes of a key or a value are escaped, so neither can match. */
+export function setsDeadline(body: CommandBody): boolean {
+  return isCommand(body, 'modify') && body.text.includes(',"ttl-ms":');
 }

@@ -21,6 +21,7 @@ import {
   needsLeader,
   startOf,
   unitsOf,
+  WantedKeys,
   type KeyRange,
   type Operation,
   type OperationResult,
@@ -43,7 +44,6 @@ import type { ReplicaCounters } from '#services/node/replica-counters.js';
 import { validateRequest, wrongKindRefusal } from '#services/node/requests/validation.js';
 import { SMALL_BYTES_MAX, type Replies } from '#services/node/requests/replies.js';
 import type { RequestContext } from '#services/node/requests/request-context.js';
-import { WantedKeys } from '#services/node/requests/wanted-keys.js';
 import { type NodeRules, NODE_RULES } from '#services/node/rules.js';
 import { check } from '#core/invariants/checks.js';
 import type { WatchMessage, WatchRead } from '../watches/watch-feed.js';

@@ -2,7 +2,7 @@
  * The due keys for whose deletion requests wait. A node collects them for the leader, and the leader for its next
  * proposal. The list is limited, and a key that does not fit is dropped: its request names it again soon.
  */
-import type { ByteString } from '#core/kv/index.js';
+import type { ByteString } from './types.js';
 
 const KEYS_MAX = 1_000;
 const BYTES_MAX = 256 * 1024;

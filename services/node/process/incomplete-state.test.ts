@@ -245,7 +245,7 @@ class Node {
 const healthy = (): Node => new Node(20).follow(20);
 const withRoot = (): Node =>
   healthy()
-    .follow(21, 21, authText('add-user', 'root'))
+    .follow(21, 21, authText('add-user', 'root', '', `$2b$10$${'a'.repeat(53)}`))
     .follow(22, 22, authText('grant-role', 'root', 'root'));
 
 /** Each method that a node answers from its state, by its usual route and as a stale read. */
@@ -407,6 +407,21 @@ describe('while the log changes a user', () => {
     authText('add-user', user),
     authText('grant-role', user, 'root'),
   ]);
+
+  test('an operator waits for the change, instead of getting an error', async () => {
+    const node = withRoot().follow(23, 23, ENABLE);
+    const login = encodeCommand({
+      kind: 'login',
+      user: 'root',
+      digest: digest('t'),
+      checkedAt: 23,
+    });
+    node.follow(24, 24, login).follow(25, 24, authText('add-user', 'eve'));
+    const answer = node.operate('listFiles', 't');
+    await Promise.resolve();
+    node.follow(25).follow(25);
+    expect(await answer).toEqual({ files: [] });
+  });
 
   test.each([
     ['does not serve the old rights', [...USERS, ENABLE, REVOKE], 25, 0],

@@ -82,6 +82,13 @@ describe('a linearizable read that is older than a committed revision', () => {
     expect(ask(bench, range(2), at(100))).toEqual(['writes-lost']);
   });
 
+  test('is found although another cluster without a leader has answered in between', () => {
+    const bench = start();
+    restart(bench, { origin: 6, leader: 0 });
+    restart(bench, { revision: 2 });
+    expect(ask(bench, range(1), at(2))).toEqual(['writes-lost']);
+  });
+
   test('is found by the first message of a long range, which the client does not get', () => {
     expect(ask(start(), range(1), { ...at(99), more: true })).toEqual(['writes-lost']);
   });

@@ -1,9 +1,9 @@
 import { cpSync, renameSync } from 'node:fs';
-import { ownCluster, untilLive } from '../fixture.js';
+import { ownCluster, relevo as runCommand, untilLive } from '../fixture.js';
 import { wipe } from '../processes.js';
 
 test('a proxy serves no keys from an older disk, says why, and accepts the loss by a restart', async () => {
-  const { cluster, connect, relevo, endpoint } = await ownCluster({ nodes: 1 });
+  const { cluster, connect, relevo, endpoint, directory } = await ownCluster({ nodes: 1 });
   const ada = cluster.node('ada');
   const copy = `${ada.dataDirectory}.copy`;
   const startNode = async (): Promise<void> => {
@@ -35,11 +35,18 @@ test('a proxy serves no keys from an older disk, says why, and accepts the loss 
       expect.stringContaining('docs/runbooks.md#writes-lost'),
     ]);
   }
+  // On the proxy's host, doctor asks the nodes, which notice nothing.
+  const { CLUSTER_NAME = '', NODES = '' } = ada.process.settings.environment;
+  const environment = { CLUSTER_NAME, NODES, RELEVO_ENDPOINTS: endpoint };
+  const onHost = await runCommand(['doctor', '--as', 'proxy'], { directory, environment });
+  expect([onHost.status, onHost.out]).toEqual([7, expect.stringContaining('#writes-lost')]);
   const page = (path: string) => fetch(`http://${endpoint}${path}`);
   expect(await (await page('/metrics')).text()).toMatch(/^relevo_cluster_writes_lost\S* 1$/m);
   expect([(await page('/livez')).status, (await page('/readyz')).status]).toEqual([200, 503]);
 
   await cluster.stop('proxy');
+  const withoutProxy = client.get('paid', { timeoutMs: 1_000 });
+  await expect(withoutProxy).rejects.toMatchObject({ code: 'timeout' });
   await cluster.start('proxy');
   expect(await (await connect()).get('paid')).toBeNull();
 });

@@ -199,15 +199,22 @@ async function checkCluster(
     plan.kind === 'ask-proxies' && (await checkWithoutProxy(invocation, answers));
   if (withoutProxy) return withoutProxy;
 
-  const view = combineAnswers(plan, answers);
-  if (view === null) {
+  const combined = combineAnswers(plan, answers);
+  if (combined === null) {
     const findings = [
       checkClocks(answers),
       reportNoAnswer(answers),
       ...checkSettings(plan, answers),
     ];
-    return { findings, view, isUnavailable: true };
+    return { findings, view: null, isUnavailable: true };
   }
+
+  // Only a proxy knows that the cluster has lost writes, and each proxy knows it for itself.
+  const proxies = plan.kind === 'ask-proxies' ? viewsOf(answers) : await askEndpoints(invocation);
+  const refusing = proxies.find(
+    ({ clusterId, health }) => clusterId === combined.clusterId && health.writesLost !== undefined,
+  );
+  const view = refusing ?? combined;
 
   const { cli, settings } = invocation;
   const formatCommand = (words: string) =>
@@ -224,6 +231,17 @@ async function checkCluster(
   );
   if (plan.kind === 'ask-proxies') findings.push(checkArchive(views.map((each) => each?.archive)));
   return { findings, view, isUnavailable: false };
+}
+
+/** Returns the views of the command's endpoints that answer soon. The host of a service need not reach any. */
+async function askEndpoints({ cli, settings }: Invocation): Promise<ClusterView[]> {
+  const answers = await Promise.allSettled(
+    settings.endpoints.map(async (endpoint) => {
+      const reader = cli.openStatus([endpoint], settings.tls, null);
+      return reader.read(STATUS_TIMEOUT_MS).finally(() => reader.close());
+    }),
+  );
+  return answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
 }
 
 /** Reports the lost proxy and the state of the nodes. Returns null if a proxy answers, or if no node does. */

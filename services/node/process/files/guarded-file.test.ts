@@ -231,6 +231,8 @@ afterEach(async () => {
     );
 
     await disk.runStart(withEviction());
+    // This makes the check compare the whole file with what it expects.
+    fs.utimesSync(at(NEWEST), 0, 0);
     await disk.check(true);
 
     expect([isEvicted, warnings, changed()]).toEqual([true, [], []]);

@@ -1,10 +1,11 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
+import { jest } from '@jest/globals';
 import { DirectoryLost, type DirectoryLock, type LockTimes } from './directory-lock.js';
 import { isOnLocalDisk } from './liveness.js';
 import { DirectoryHeld, lockDirectory, type LockOptions } from './acquire.js';
@@ -87,6 +88,20 @@ test('any process can take a released directory, and only lock.json stays', asyn
   expect(waits).toEqual([]);
   await next.release();
   expect(await readdir(directory)).toEqual(['lock.json']);
+});
+
+test('a release frees the directory even if the disk fails, so that the same process can start again', async () => {
+  const first = await lock({ times: LONG_CLAIM });
+  const handle = await open(path.join(directory, 'lock.json'));
+  const write = jest.spyOn(Object.getPrototypeOf(handle) as typeof handle, 'write');
+  await handle.close();
+  write.mockRejectedValue(new Error('input/output error'));
+  await first.release().finally(() => write.mockRestore());
+
+  const next = await lock();
+
+  expect(next.isValid()).toBe(true);
+  await next.release();
 });
 
 test('the directory of a killed process is taken at once', async () => {

@@ -203,7 +203,7 @@ export class DirectoryLock implements DirectoryClaim {
   async release(): Promise<void> {
     await this.#stopRenewing();
     // Write to our own file, even if another process has replaced it by now. If the disk fails, the next process takes
-    // the directory as after a kill.
+    // the directory when the record is stale.
     await writeRecord(this.#file, { ...this.#record, state: 'released' }).catch(() => undefined);
     await this.abandon();
     await this.#target.handle?.close();

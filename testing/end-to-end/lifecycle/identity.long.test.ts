@@ -113,6 +113,11 @@ describe('identities', () => {
 
       await cluster.stop('ada');
       await replace();
+      // Otherwise the proxy would refuse the older data (lost-writes.long.test.ts).
+      if (how === 'set back') {
+        await cluster.kill('proxy');
+        await cluster.start('proxy');
+      }
       await cluster.start('ada');
       await cluster.waitUntilReady();
       const after = await idsOf(cluster, await connect());
@@ -133,7 +138,8 @@ describe('identities', () => {
       await until('the mirror has read again', () => mirror.get('added') !== undefined);
       expect(mirror.toJSON()).toEqual({ added: 'new' });
 
-      // As an etcd client continues after its stream has broken.
+      // As an etcd client continues after its stream has broken. Only a proxy that knew the old revisions can tell.
+      if (how === 'set back') return;
       const stream = new Watches(cluster.endpoints.join());
       const { responses } = await stream.create({
         key: Buffer.from('config'),

@@ -268,6 +268,17 @@ describe('among many clients', () => {
     expect(servers.dials).toEqual(['proxy', 'proxy']);
   });
 
+  test('it does not dial its dead proxy while a node greets it', () => {
+    const servers = connected()
+      .set('dead', 'proxy')
+      .set('silent', ...NODES);
+    while (!NODES.includes(servers.spare?.address ?? '')) servers.pass(1);
+    servers.handle({ type: 'spare', event: { type: 'receiving' } });
+    const dials = servers.dials.length;
+    servers.pass(400);
+    expect(servers.dials).toHaveLength(dials);
+  });
+
   test('it returns to a proxy that is slow to greet at the first attempt', () => {
     const { servers } = atNode();
     servers.set('serves', 'proxy').greetingMs.set('proxy', 3_000);

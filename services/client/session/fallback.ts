@@ -104,6 +104,14 @@ export class Fallback {
     return this.#found;
   }
 
+  /**
+   * Whether a node is in the middle of its handshake. The session does not dial meanwhile: in a busy program, the
+   * refused dials of many clients would take the time that these handshakes need.
+   */
+  get isGreetingNode(): boolean {
+    return this.#round?.group === 'nodes' && (this.#attempt?.steps ?? 0) > 0;
+  }
+
   /** When `tick` or `advance` is due, or Infinity. */
   get dueAt(): number {
     if (this.#found !== null) return Infinity;

@@ -263,6 +263,7 @@ export class ClientSession {
 
   /** Returns when to continue dialling, to fail over, or to send. */
   #connectionDueAt(): number {
+    if (this.#dialer.phase === 'pausing' && this.#fallback?.isGreetingNode) return Infinity;
     if (this.#dialer.phase !== 'up') return this.#dialer.dueAt;
     const found = this.#fallback?.found;
     if (found) return found.foundAt + CHANGE_DELAY_MS_MAX;
@@ -663,7 +664,8 @@ export class ClientSession {
     if (this.#writeSession.mayHaveExpired(now)) this.#resetAfterIdle(now);
 
     const needsConnection = this.#phase.kind === 'open' || this.#calls.size > 0;
-    if (dialer.phase === 'pausing' && needsConnection && now >= dialer.dueAt) dialer.dial(now);
+    const mayRedial = dialer.phase === 'pausing' && !this.#fallback?.isGreetingNode;
+    if (mayRedial && needsConnection && now >= dialer.dueAt) dialer.dial(now);
     if (dialer.phase === 'idle' && this.#calls.size > 0) dialer.dial(now);
     if (this.#fallback !== null) this.#advanceFallback(this.#fallback, needsConnection, now);
 

@@ -114,6 +114,8 @@ export interface Environment {
   /** Sends an event to a process later. It is dropped if the process has restarted by then. */
   schedule(process: Addressee, delayMs: number, signal: Signal): void;
   count(what: string): void;
+  /** Finds a process by its name, or a node by the address that the members report. */
+  processAt(address: string): Process | undefined;
   /** A proxy has taken requests back from a node, and sends them to another. */
   requestsMove?(): void;
   proxyReported?(event: ClusterEvent): void;

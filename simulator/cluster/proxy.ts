@@ -18,6 +18,7 @@ import { checkUnanswered, requestsMaxOf } from './invariants/unanswered.js';
 import { ClusterIdentity, Router, ROUTER_DEFAULTS, ROUTER_RULES } from './state-machines.js';
 import { describeRouterReport, type RouterReport } from './state-machines.js';
 import type { Side, Stream } from './network.js';
+import { directionsOf } from './node/config.js';
 import type { SimulatedNode } from './node/node.js';
 import { Process } from './process.js';
 import type { WireMessage, Signal, Environment } from './process.js';
@@ -60,6 +61,9 @@ export class SimulatedProxy extends Process {
   private arriving: readonly Request[] = [];
   /** This is null if the process is down, or no client speaks etcd's API. */
   private api: ApiServer | null = null;
+  /** The members in the format of NODES, and what the clients know of them and of the origin. */
+  private members = '';
+  private announced = '';
   private finishedCalls = new FinishedCalls();
   private streams: AdmittedStreams | null = null;
   private readonly links: NodeLink[] = [];
@@ -179,7 +183,18 @@ export class SimulatedProxy extends Process {
       requestsMax: requestsMaxOf(plan),
       bytesMax: WINDOW_BYTES,
       sessionTimeoutMs: plan.sessionTimeoutMs,
+      ...directionsOf(plan, this.identity?.origin, this.members),
     };
+  }
+
+  /** Tells the clients that the origin or the members have changed. */
+  private updateWelcome(): void {
+    const announced = `${String(this.identity?.origin)} ${this.members}`;
+    if (announced === this.announced) return;
+    this.announced = announced;
+    const welcome = this.welcome();
+    if (welcome.origin === undefined) return;
+    for (const client of this.clients) this.send(client, 1, { type: 'welcome', welcome });
   }
 
   protected boot(): void {
@@ -281,6 +296,7 @@ export class SimulatedProxy extends Process {
    */
   private followMembers(list: string): void {
     if (this.world.plan.followsMembers !== true || list === '') return;
+    this.members = list;
     const members = list.split(',').map((member) => Number.parseInt(member, 10));
     const before = this.router?.nodes.map(({ id }) => id) ?? [];
 
@@ -332,6 +348,7 @@ export class SimulatedProxy extends Process {
   protected die(): void {
     this.router = null;
     this.identity = null;
+    this.members = this.announced = '';
     this.isStopping = false;
     this.shutdown = this.createShutdown();
     this.finishedCalls = new FinishedCalls();
@@ -482,6 +499,7 @@ export class SimulatedProxy extends Process {
         const state = hasEpochs ? message.state : { ...message.state, origin: 1 };
         const newMembers = this.identity?.receiveState(node, state, this.clock) ?? null;
         if (newMembers !== null) this.followMembers(newMembers);
+        this.updateWelcome();
       }
     }
   }

@@ -8,7 +8,7 @@ import type { Wire } from './codecs.js';
 import { Replica, type WorldRules } from './state-machines.js';
 import { Network } from './network.js';
 import type { NetworkEvent, Side, Stream } from './network.js';
-import { CLUSTER_ID } from './node/config.js';
+import { addressOf, CLUSTER_ID } from './node/config.js';
 import type { Named } from './node/config.js';
 import { SimulatedNode } from './node/node.js';
 import type { NodeWatch } from './node/node.js';
@@ -134,6 +134,13 @@ export abstract class Simulation<Own extends { readonly type: string }> implemen
 
   protected get nextTime(): number {
     return this.eventQueue.nextTime;
+  }
+
+  processAt(address: string): Process | undefined {
+    return [...this.processes.values()].find(
+      (each) =>
+        each.name === address || (each instanceof SimulatedNode && addressOf(each.id) === address),
+    );
   }
 
   protected put(process: Process): void {

@@ -37,6 +37,8 @@ export const SOMETIMES: readonly string[] = [
   'snapshot rejected',
   'snapshot saved',
   'client renewed its session after it slept',
+  'client returns to its proxy',
+  'client turns to a node',
   'damaged node refuses to start',
   'disk wiped',
   'entries lost and sent again',

@@ -43,9 +43,4 @@ export class ManualClient extends ClientProcess {
       settlement.outcome === 'ok' ? answerOf(request.action, settlement) : null,
     );
   }
-
-  /** This client has no timers. */
-  protected timerDue(): void {
-    return;
-  }
 }

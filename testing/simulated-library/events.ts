@@ -27,6 +27,9 @@ export const EVENTS = [
   'close before the first connection',
   'login renewed during close',
   'connect fails in the login',
+  'job runs without a proxy',
+  'another cluster at a learned address',
+  'call succeeds without a proxy',
 ] as const;
 
 export type LibraryEvent = (typeof EVENTS)[number];

@@ -1,6 +1,7 @@
 /** A simulated process that runs one program. It gives the library its clocks, its timers and its `Transport`. */
 import type { Reply } from '#core/envelope/frames.js';
 import type { Link, LinkEvents, Transport } from '#services/client/library/transport.js';
+import { welcomeOf } from '#simulator/cluster/node/config.js';
 import { Process, type Signal } from '#simulator/cluster/process.js';
 import type { Platform, Timer } from './globals.js';
 import type { LibraryWorld } from './world.js';
@@ -19,6 +20,8 @@ export class Host extends Process implements Platform, Transport {
   isPunctual: boolean;
   /** A login fails if the password is set while it is checked. */
   wasLoginRefused = false;
+  /** On this host, this address of a node leads to another cluster, as behind a tunnel. */
+  foreignAddress: string | null = null;
   /** Runs after each turn of the program. */
   afterTurn = (): void => undefined;
   /** Runs when the program is about to learn that it must log in again. */
@@ -81,14 +84,16 @@ export class Host extends Process implements Platform, Transport {
     this.wait(ms).then(work).catch(this.world.fail);
   }
 
-  /** An endpoint is the name of a proxy or of a node. */
+  /** An endpoint is the name of a proxy or of a node, or an address that they have reported. */
   dial(endpoint: string, events: LinkEvents): Link {
     const { world } = this;
-    const target = [...world.proxies, ...world.nodes].find(({ name }) => name === endpoint);
+    const target = world.processAt(endpoint);
     if (target === undefined) {
       const lookup = this.startTimer(1, () => events.lost(UNKNOWN_HOST, false));
       return { send: () => undefined, close: () => lookup.clear() };
     }
+
+    if (endpoint === this.foreignAddress) return this.#dialForeignNode(events);
 
     const greeting = { type: 'greeting', from: 'client', name: this.name } as const;
     const stream = world.network.dial('envelope', this.number, target.number, greeting, world.now);
@@ -103,6 +108,18 @@ export class Host extends Process implements Platform, Transport {
         world.network.close(stream, 0, world.now);
       },
     };
+  }
+
+  /** It has the same cluster id, as all default clusters do. */
+  #dialForeignNode(events: LinkEvents): Link {
+    const { world } = this;
+    const welcome = welcomeOf(world.plan, world.clusterId, { id: 1, name: 'foreign' });
+    const greeting = this.startTimer(1, () => {
+      world.note('another cluster at a learned address');
+      events.connected({ ...welcome, origin: 1 });
+    });
+    const send = (): void => world.check('another cluster gets no request', false, this.name);
+    return { send, close: () => greeting.clear() };
   }
 
   override freeze(): void {
@@ -131,8 +148,10 @@ export class Host extends Process implements Platform, Transport {
     if (events === undefined) return;
 
     if (signal.type === 'received') {
-      for (const message of signal.messages)
+      for (const message of signal.messages) {
         if (message.type === 'replies') this.#receive(id, message.replies);
+        else if (message.type === 'welcome') this.links.get(id)?.updated?.(message.welcome);
+      }
     } else if (signal.type === 'ended') {
       this.links.delete(id);
       events.lost('the stream ended', false);

@@ -3,6 +3,8 @@ import { RelevoError } from '#services/client/library/error.js';
 import { Relevo } from '#services/client/library/relevo.js';
 import type { CallOptions } from '#services/client/library/types.js';
 import { passwordOf } from '#simulator/cluster/etcd-api/users.js';
+import { addressOf } from '#simulator/cluster/node/config.js';
+import type { Process } from '#simulator/cluster/process.js';
 import type { Random } from '#simulator/cluster/random.js';
 import { UNKNOWN_HOST, type Host } from './host.js';
 import type { LibraryWorld } from './world.js';
@@ -33,6 +35,8 @@ export class Program {
   readonly client: Relevo;
   /** The client's default timeout. */
   readonly timeoutMs: number;
+  /** Whether it prefers the proxies, and goes on without them. */
+  readonly usesLastResort: boolean;
   /** The calls that have not settled. */
   readonly pending = new Set<{ readonly name: string }>();
   /** The keys of the locks whose functions run. */
@@ -54,12 +58,21 @@ export class Program {
     this.random = world.random.fork();
     this.timeoutMs = this.random.pick([1_500, 4_000, 30_000]);
 
-    const servers = this.random.chance(0.8) ? world.proxies : world.nodes;
-    const names = this.random.shuffle(servers.map(({ name }) => name));
+    const { random } = this;
+    const namesOf = (servers: readonly Process[]) =>
+      random.shuffle(servers.map(({ name }) => name));
+    const proxies = random.chance(0.8) ? namesOf(world.proxies) : [];
+    const names = [
+      ...proxies,
+      ...(proxies.length === 0 || random.chance(0.2) ? namesOf(world.nodes) : []),
+    ];
+    const proxyOnly = proxies.length > 0 && random.chance(0.2);
+    this.usesLastResort = setup === 'right' && proxies.length > 0 && !proxyOnly;
+    if (random.chance(0.3)) host.foreignAddress = addressOf(random.pick(world.nodes).id);
     const endpoints = setup === 'wrong endpoint' ? ['nowhere'] : names;
     const password = setup === 'wrong password' ? 'wrong' : passwordOf('ada');
     const user = world.plan.hasUsers === true ? { name: 'ada', password } : undefined;
-    this.client = new Relevo(endpoints, { timeoutMs: this.timeoutMs, user }, host);
+    this.client = new Relevo(endpoints, { timeoutMs: this.timeoutMs, user, proxyOnly }, host);
     host.afterTurn = () => this.#inspect();
   }
 
@@ -212,6 +225,8 @@ export class Program {
     if (this.phase === 'closing' && token !== this.#token)
       this.world.note('login renewed during close');
     this.#token = token;
+    if (this.client.cluster.proxyProblem !== null && this.jobs.size > 0)
+      this.world.note('job runs without a proxy');
     this.#connectedAt = peer === null ? Math.min(this.#connectedAt, this.world.now) : Infinity;
 
     if (this.phase !== 'closed') return;

@@ -1,6 +1,7 @@
 /**
  * Runs one seed. Programs start, work and close at random times, under faults. Then the faults end. The remaining
- * programs must finish their calls without the help of `close`, and their watches and mirrors must catch up.
+ * programs must finish their calls without the help of `close`, and their watches and mirrors must catch up. At
+ * last they must outlive their proxies.
  */
 import process from 'node:process';
 import { RelevoError } from '#services/client/library/error.js';
@@ -13,6 +14,7 @@ import { mirror, watch } from './followers.js';
 import { Host } from './host.js';
 import { Owners } from './owners.js';
 import { Program, type Setup } from './program.js';
+import { outliveProxies } from './without-proxy.js';
 import { LibraryWorld } from './world.js';
 import { Writes } from './writes.js';
 
@@ -95,6 +97,7 @@ class Run {
     await this.#mustEnd('watches and mirrors catch up', ({ isOpen, followers }) =>
       isOpen && [...followers].some((hasAll) => !hasAll()) ? ['behind'] : [],
     );
+    await outliveProxies(world, this.#programs);
 
     for (const program of this.#programs) program.closeAfter(0);
     await this.#mustEnd('close ends each call', (program) =>

@@ -111,6 +111,7 @@ function planOf(seed: number): Plan {
       faultsMs: 10_000,
       hasUsers: random.chance(0.5),
       hasEpochs: true,
+      followsMembers: true,
       spares: 0,
       clients: 0,
       readersPerNode: 0,

@@ -1,12 +1,17 @@
 /** A client process: runs the production session over simulated streams to its endpoints. */
 import type { Settlement } from '#services/client/session/session.js';
-import type { EncodedRequest, NewCall } from '#services/client/session/session-types.js';
+import type {
+  EncodedRequest,
+  LinkEvent,
+  NewCall,
+  SpareLink,
+} from '#services/client/session/session-types.js';
+import type { Request } from '#core/envelope/frames.js';
 import { checkEqual } from '#core/invariants/checks.js';
 import { requestOf } from './actions.js';
 import { ClientSession, SESSION_DEFAULTS } from '../state-machines.js';
 import { checkFailureMessage } from '../invariants/failure-messages.js';
 import { checkUnanswered } from '../invariants/unanswered.js';
-import type { Stream } from '../network.js';
 import type { Action } from '../oracle/history.js';
 import { Process } from '../process.js';
 import type { WireMessage, Signal, Environment, Timer } from '../process.js';
@@ -18,6 +23,9 @@ const ROOT = { certificate: 'root' };
 export abstract class ClientProcess extends Process {
   private session: ClientSession | null = null;
   private stream: number | null = null;
+  private spareStream: number | null = null;
+  private spareAddress = '';
+  private lastFailedDial = 0;
   private nextCallId = 1;
   /** The calls of `probe`, by their ids. */
   private readonly probes = new Map<number, (settlement: Settlement) => void>();
@@ -35,7 +43,9 @@ export abstract class ClientProcess extends Process {
 
   /** Called once for each call. */
   protected abstract settle(callId: number, settlement: Settlement): void;
-  protected abstract timerDue(timer: Timer): void;
+  protected timerDue(_timer: Timer): void {
+    throw new Error(`${this.name} has no timers of its own`);
+  }
   /** Called for each message of a watch. `taken` must follow. */
   protected message(_callId: number, _number: number, _payload: Uint8Array): void {
     throw new Error(`${this.name} has no watches`);
@@ -80,19 +90,10 @@ export abstract class ClientProcess extends Process {
         seed: this.random.bits(),
       },
       {
-        dial: (endpoint) => {
-          this.dial(endpoint);
-        },
-        hangUp: () => {
-          this.hangUp();
-        },
-        send: (requests) => {
-          if (this.stream === null) return;
-          checkUnanswered(plan, this.name, requests);
-          const copies = this.requestsOnWire(requests);
-          const message: WireMessage = { type: 'requests', requests: copies };
-          this.world.network.send(this.stream, 0, message, this.world.now);
-        },
+        dial: (address) => (this.stream = this.dial(address)),
+        hangUp: () => (this.stream = this.hangUp(this.stream)),
+        send: (requests) => this.transmit(this.stream, requests),
+        spare: this.createSpare(),
         message: (callId, number, payload) => {
           this.message(callId, number, payload);
         },
@@ -112,7 +113,7 @@ export abstract class ClientProcess extends Process {
 
   protected die(): void {
     this.session = null;
-    this.stream = null;
+    this.stream = this.spareStream = null;
   }
 
   protected tick(): void {
@@ -174,51 +175,84 @@ export abstract class ClientProcess extends Process {
   protected take(signal: Exclude<Signal, { type: 'wake' }>): void {
     switch (signal.type) {
       case 'timer':
-        this.timerDue(signal.timer);
+        if (signal.timer.kind === 'callback') signal.timer.run();
+        else this.timerDue(signal.timer);
         return;
-      case 'opened':
-        this.opened(signal.stream);
+      case 'opened': {
+        const { id, answer } = signal.stream;
+        if (answer?.type === 'welcome')
+          this.report(id, { type: 'connected', welcome: answer.welcome });
         return;
+      }
       case 'ended':
-        if (this.stream !== signal.stream.id) return;
-        this.stream = null;
-        this.session?.handle(
-          { type: 'lost', reason: 'the stream ended', rejected: false },
-          this.clock,
-        );
+        this.report(signal.stream.id, {
+          type: 'lost',
+          reason: 'the stream ended',
+          rejected: false,
+        });
         return;
       case 'received':
-        if (this.stream === signal.stream.id) this.received(signal.messages);
+        for (const message of signal.messages) {
+          if (message.type === 'replies') this.report(signal.stream.id, message);
+          else if (message.type === 'welcome')
+            this.report(signal.stream.id, { type: 'updated', welcome: message.welcome });
+        }
         return;
       case 'disk':
       case 'stray':
     }
   }
 
-  private dial(endpoint: string): void {
-    const target = this.endpoints.find(({ name }) => name === endpoint);
-    if (target === undefined)
-      throw new Error(`${this.name} dials endpoint ${endpoint}, which is not there`);
+  private report(stream: number, event: LinkEvent): void {
+    if (stream === this.stream) {
+      if (event.type === 'lost') this.stream = null;
+      this.session?.handle(event, this.clock);
+    } else if (stream === this.spareStream) {
+      if (event.type === 'lost') this.spareStream = null;
+      this.session?.handle({ type: 'spare', event }, this.clock);
+    }
+  }
+
+  private createSpare(): SpareLink {
+    return {
+      dial: (address) => {
+        this.spareAddress = address;
+        this.spareStream = this.dial(address);
+      },
+      send: (requests) => this.transmit(this.spareStream, requests),
+      hangUp: () => (this.spareStream = this.hangUp(this.spareStream)),
+      promote: () => {
+        const isNode = this.endpoints.every(({ name }) => name !== this.spareAddress);
+        this.world.count(isNode ? 'client turns to a node' : 'client returns to its proxy');
+        [this.stream, this.spareStream] = [this.spareStream, null];
+      },
+    };
+  }
+
+  private dial(address: string): number {
+    const target = this.world.processAt(address);
+    if (target === undefined) return this.failToResolve();
     const { network, now } = this.world;
     const greeting: WireMessage = { type: 'greeting', from: 'client', name: this.name };
-    this.stream = network.dial('envelope', this.number, target.number, greeting, now);
+    return network.dial('envelope', this.number, target.number, greeting, now);
   }
 
-  private hangUp(): void {
-    if (this.stream === null) return;
-    this.world.network.close(this.stream, 0, this.world.now);
-    this.stream = null;
+  /** A maintainer adds members that never start. Such a dial gets a negative id, which no stream has. */
+  private failToResolve(): number {
+    const id = (this.lastFailedDial -= 1);
+    this.after(1, () => this.report(id, { type: 'lost', reason: 'unknown host', rejected: false }));
+    return id;
   }
 
-  private opened(stream: Stream<WireMessage>): void {
-    if (this.stream !== stream.id || stream.answer?.type !== 'welcome') return;
-    this.session?.handle({ type: 'connected', welcome: stream.answer.welcome }, this.clock);
+  private transmit(stream: number | null, requests: readonly Request[]): void {
+    if (stream === null) return;
+    checkUnanswered(this.world.plan, this.name, requests);
+    const message: WireMessage = { type: 'requests', requests: this.requestsOnWire(requests) };
+    this.world.network.send(stream, 0, message, this.world.now);
   }
 
-  private received(messages: readonly WireMessage[]): void {
-    for (const message of messages) {
-      if (message.type !== 'replies') continue;
-      this.session?.handle({ type: 'replies', replies: message.replies }, this.clock);
-    }
+  private hangUp(stream: number | null): null {
+    if (stream !== null && stream >= 0) this.world.network.close(stream, 0, this.world.now);
+    return null;
   }
 }

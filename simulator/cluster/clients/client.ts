@@ -73,7 +73,7 @@ export class SimulatedClient extends ClientProcess {
     for (const caller of this.callers) this.conclude(caller, 'unknown', 'the client crashed');
   }
 
-  protected timerDue(timer: Timer): void {
+  protected override timerDue(timer: Timer): void {
     if (timer.kind === 'call') this.callNext(timer.caller);
   }
 

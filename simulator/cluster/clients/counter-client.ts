@@ -54,7 +54,7 @@ export class CounterClient extends ClientProcess {
     this.wait();
   }
 
-  protected timerDue(timer: Timer): void {
+  protected override timerDue(timer: Timer): void {
     if (timer.kind !== 'call' || this.pending !== null || !this.calling) return;
     const { key, count, random } = this;
     const kind = count === 0 ? 'increment' : random.pick(KINDS);

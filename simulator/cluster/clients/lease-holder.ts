@@ -56,7 +56,7 @@ export class LeaseHolder extends ClientProcess {
     this.wait(this.random.exponential(200));
   }
 
-  protected timerDue(timer: Timer): void {
+  protected override timerDue(timer: Timer): void {
     if (timer.kind !== 'call' || this.pending !== null) return;
     const operation = this.next();
     if (operation === null) {

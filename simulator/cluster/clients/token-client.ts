@@ -54,7 +54,7 @@ export class TokenClient extends ClientProcess {
     this.wait();
   }
 
-  protected timerDue(timer: Timer): void {
+  protected override timerDue(timer: Timer): void {
     if (timer.kind !== 'call' || this.pending !== null || !this.calling) return;
     const { random } = this;
     const kind = random.chance(0.35) ? 'token' : random.pick(KINDS);

@@ -98,7 +98,7 @@ export class Watcher extends ClientProcess {
     super.take(signal);
   }
 
-  protected timerDue(timer: Timer): void {
+  protected override timerDue(timer: Timer): void {
     if (timer.kind === 'read') this.read(timer.callId);
     if (timer.kind !== 'call') return;
     if (!this.calling) return;

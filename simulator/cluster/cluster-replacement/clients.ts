@@ -22,7 +22,6 @@ import {
   type OpenCall,
   type Script,
 } from '../etcd-api/client.js';
-import type { Timer } from '../process.js';
 
 export const WATCHED_KEY = 'config';
 /** Longer than a run, so that no lock ends because its lease has expired. */
@@ -119,10 +118,6 @@ export class LibraryClient extends ClientProcess {
     this.beliefs.take(decode(WatchResponse, payload));
     this.after(0, () => this.taken(callId));
   }
-
-  protected timerDue(timer: Timer): void {
-    if (timer.kind === 'callback') timer.run();
-  }
 }
 
 /** Reads the names of all earlier visitors, and then adds its own. */
@@ -143,10 +138,6 @@ export class Visitor extends ClientProcess {
       this.seen = decode(RangeResponse, settlement.payload).kvs.map(({ key }) => key);
       this.after(0, () => this.send(encodeRequest('Put', { key: this.name, value: '' })));
     }
-  }
-
-  protected timerDue(timer: Timer): void {
-    if (timer.kind === 'callback') timer.run();
   }
 }
 

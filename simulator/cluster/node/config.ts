@@ -61,7 +61,7 @@ export function replicaConfigOf(
   return {
     nodeId: node.id,
     name: node.name,
-    address: `simulated:${String(node.id)}`,
+    address: addressOf(node.id),
     dataDirectory: node.name,
     processId: node.number,
     incarnation: node.incarnationName,
@@ -121,12 +121,22 @@ export function replicaConfigOf(
 /** NODES has the founders and the node itself. A node reports only the members whose address it knows. */
 function addressesOf({ nodes }: Plan, own: Named): Map<NodeId, string> {
   const founders = Array.from({ length: nodes }, (_, number) => namedNode(number));
-  return new Map([...founders, own].map(({ id }) => [id, `simulated:${String(id)}`]));
+  return new Map([...founders, own].map(({ id }) => [id, addressOf(id)]));
 }
 
 /** How much data a node can hold. The nodes differ, so that only one of them has the limit of the cluster. */
 export function capacityOf({ capacity }: Plan, node: NodeId): number {
   return Math.round(capacity * (1 + (node - FIRST_NODE_ID) / 10));
+}
+
+export const addressOf = (node: number): string => `simulated:${String(node)}`;
+
+export type Directions = Pick<Welcome, 'origin' | 'nodes'>;
+
+/** What a `Welcome` tells clients about the nodes. `members` has the format of NODES. */
+export function directionsOf(plan: Plan, origin: number | undefined, members: string): Directions {
+  if (plan.followsMembers !== true || plan.hasEpochs !== true) return {};
+  return { origin: origin ?? 0, nodes: members.replaceAll(/\d+=/g, '') };
 }
 
 export function welcomeOf(

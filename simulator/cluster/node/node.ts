@@ -2,7 +2,7 @@
 import { AdmittedStreams } from '../admitted-streams.js';
 import { productionRules } from '#core/kv/index.js';
 import type { MembershipChange, NodeId } from '#core/raft/index.js';
-import type { NodeState, Reply } from '#core/envelope/frames.js';
+import type { NodeState, Reply, Welcome } from '#core/envelope/frames.js';
 import type { DiskRequest, DiskResult, Refusal } from '#core/storage/index.js';
 import { SimulatedDisk } from '../disk/disk.js';
 import { describeReport } from '../state-machines.js';
@@ -11,7 +11,14 @@ import type { Stream } from '../network.js';
 import { listed, showReply, showRequest } from './descriptions.js';
 import { beginsRepair, eventOf } from './disk-events.js';
 import type { Named } from './config.js';
-import { clientBytesOf, capacityOf, replicaConfigOf, welcomeOf } from './config.js';
+import {
+  clientBytesOf,
+  capacityOf,
+  directionsOf,
+  type Directions,
+  replicaConfigOf,
+  welcomeOf,
+} from './config.js';
 import { NodeStreams } from './streams.js';
 import { NodeStart } from './start.js';
 import type { Greeting } from './peer-links.js';
@@ -65,6 +72,7 @@ export class SimulatedNode extends Process implements PeersOwner {
   lost = 0;
   readonly peers: NodePeers;
   private readonly clientStreams: NodeStreams;
+  private directions: Directions = {};
   private streams: AdmittedStreams | null = null;
   private starting: NodeStart | null = null;
   /** The release of the current run. */
@@ -235,16 +243,24 @@ export class SimulatedNode extends Process implements PeersOwner {
 
   accept(stream: Stream<WireMessage>): WireMessage | null {
     if (this.replica === null) return null;
-    if (stream.kind === 'envelope')
-      return {
-        type: 'welcome',
-        welcome: welcomeOf(this.world.plan, this.identity.clusterId, this),
-      };
+    if (stream.kind === 'envelope') return { type: 'welcome', welcome: this.welcome() };
     const { greeting } = stream;
     if (greeting.type !== 'peer-greeting') return null;
     const answer = this.peers.accept(greeting);
     stream.refusal = answer !== null && 'message' in answer ? answer : null;
     return answer !== null && 'message' in answer ? null : answer;
+  }
+
+  private welcome(): Welcome {
+    return { ...welcomeOf(this.world.plan, this.identity.clusterId, this), ...this.directions };
+  }
+
+  private updateWelcome({ origin, members }: NodeState): void {
+    const directions = directionsOf(this.world.plan, origin, members);
+    if (directions.origin === this.directions.origin && directions.nodes === this.directions.nodes)
+      return;
+    this.directions = directions;
+    this.clientStreams.updateWelcome(this.welcome());
   }
 
   override checkInvariants(): void {
@@ -402,6 +418,7 @@ export class SimulatedNode extends Process implements PeersOwner {
         unread: () => this.unreadBytes(),
         publish: (state) => {
           this.clientStreams.publish(this.stateOnWire(state));
+          this.updateWelcome(state);
         },
       },
       clientMemory: new ClientMemory(clientBytesOf(plan)),

@@ -1,5 +1,5 @@
 /** The streams of clients and proxies to one node. */
-import type { NodeState, Reply, Request } from '#core/envelope/frames.js';
+import type { NodeState, Reply, Request, Welcome } from '#core/envelope/frames.js';
 import type { Stream } from '../network.js';
 import type { WireMessage } from '../process.js';
 
@@ -71,6 +71,13 @@ export class NodeStreams {
   publish(state: NodeState): void {
     for (const { stream, proxy } of this.connections.values()) {
       if (proxy) this.send(stream, { type: 'state', state });
+    }
+  }
+
+  /** Tells the clients that the origin or the members have changed. */
+  updateWelcome(welcome: Welcome): void {
+    for (const { stream, proxy } of this.connections.values()) {
+      if (!proxy) this.send(stream, { type: 'welcome', welcome });
     }
   }
 

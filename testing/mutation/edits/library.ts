@@ -184,6 +184,27 @@ const EDITS: readonly Edit[] = [
     wrong: '',
     symptom: 'close waits for the calls',
   },
+  {
+    name: 'a client takes a node of another cluster with the same id',
+    file: 'services/client/session/addresses.ts',
+    right: 'origin === cluster.origin',
+    wrong: 'true',
+    symptom: 'another cluster gets no request',
+  },
+  {
+    name: 'a client stays at its node',
+    file: 'services/client/session/fallback.ts',
+    right: 'this.#node !== null || this.#needsNode;',
+    wrong: 'this.#needsNode;',
+    symptom: 'a program returns to its proxy',
+  },
+  {
+    name: 'a client does not ping its only proxy',
+    file: 'services/client/session/failover.ts',
+    right: ' || this.#addresses.hasLastResort',
+    wrong: '',
+    symptom: 'a program outlives its proxies',
+  },
 ];
 
 export const LIBRARY_EDITS = EDITS.map((edit): Edit => ({

@@ -1,0 +1,60 @@
+/** Ends or freezes all proxies of a healthy cluster. No call may fail, and the programs must return afterwards. */
+import { RelevoError } from '#services/client/library/error.js';
+import type { Program } from './program.js';
+import type { LibraryWorld } from './world.js';
+
+const RETURN_MS_MAX = 10_000;
+/** A proxy has told its clients about the nodes by then, and their timeouts have recovered from earlier faults. */
+const CALM_MS = 3_000;
+const CALL_TIMEOUT_MS = 15_000;
+
+export async function outliveProxies(world: LibraryWorld, all: readonly Program[]): Promise<void> {
+  const programs = all.filter(({ isOpen, usesLastResort }) => isOpen && usesLastResort);
+  await callFromEach(world, programs);
+  await expectAtProxy(world, programs);
+  await world.advance(CALM_MS);
+
+  const freezes = world.random.chance(0.5);
+  for (const proxy of world.proxies) {
+    if (freezes) proxy.freeze();
+    else proxy.crash('is switched off');
+  }
+  for (const [program, error] of await callFromEach(world, programs)) {
+    // A login also fails if the administrator sets the password while it is checked.
+    const hasFailed = error !== null && error.outcome !== 'refused';
+    program.check('a program outlives its proxies', !hasFailed, error?.message ?? '');
+    if (error === null) world.note('call succeeds without a proxy');
+  }
+
+  for (const proxy of world.proxies) {
+    if (freezes) proxy.resume();
+    else proxy.start();
+  }
+  await expectAtProxy(world, programs);
+}
+
+async function callFromEach(world: LibraryWorld, programs: readonly Program[]) {
+  const errors = new Map<Program, RelevoError | null>();
+  for (const program of programs) {
+    const { client, host } = program;
+    const put = () => client.put(`last-run/${host.name}`, '', { timeoutMs: CALL_TIMEOUT_MS });
+    host.spawn(0, async () => {
+      const result = await program.call('put', CALL_TIMEOUT_MS, put);
+      errors.set(program, result instanceof RelevoError ? result : null);
+    });
+  }
+  await world.advance(Infinity, () => errors.size === programs.length);
+  return errors;
+}
+
+async function expectAtProxy(world: LibraryWorld, programs: readonly Program[]): Promise<void> {
+  const isBack = ({ client, isOpen }: Program): boolean => !isOpen || client.peer?.nodeId === 0;
+  await world.advance(RETURN_MS_MAX, () => programs.every(isBack));
+  for (const program of programs)
+    program.check(
+      'a program returns to its proxy',
+      isBack(program),
+      `${program.client.peer?.name}`,
+    );
+  world.throwIfFailed();
+}

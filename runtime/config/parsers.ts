@@ -56,7 +56,7 @@ export const timeoutRange: Parser<MsRange> = {
     const max = parseWholeMs(second ?? first);
     if (max === null) return null;
     // In `1000-2000ms`, the first number takes the unit of the second.
-    const unit = /[a-z]+\s*$/.exec(second ?? first)?.[0].trim();
+    const unit = /[a-z]+\s*$/.exec((second ?? first).toLowerCase())?.[0].trim();
     const min = second === undefined ? max : parseWholeMs(first, unit);
     if (min === null || min > max) return null;
     return min < ELECTION_TIMEOUT_MS_MIN || max > DURATION_MS_MAX ? null : { min, max };
@@ -87,7 +87,7 @@ export function byteCount(min: number, max: number): Parser<number> {
 export function choice<const Word extends string>(words: readonly Word[]): Parser<Word> {
   return {
     expected: `expected one of ${words.join(', ')}`,
-    parse: (text) => words.find((word) => word === text) ?? null,
+    parse: (text) => words.find((word) => word.toLowerCase() === text.toLowerCase()) ?? null,
   };
 }
 
@@ -116,7 +116,7 @@ export const listenAddress: Parser<string> = {
   expected:
     'expected an IP address of this machine without a port, or 0.0.0.0 for all. A host name is not allowed, ' +
     'because a machine often resolves its own name to a loopback address',
-  parse: (text) => (isIP(text) !== 0 || text === 'localhost' ? text : null),
+  parse: (text) => (isIP(text) === 0 ? choice(['localhost']).parse(text) : text),
 };
 
 export const hosts: Parser<readonly string[]> = {
@@ -157,7 +157,7 @@ export const endpointsOrUrls: Parser<readonly string[]> = {
   parse: (text) => parseItems(text, normalizeClientEndpoint),
 };
 
-const ETCD_URL = /^etcd(s?):\/\/(.+)$/;
+const ETCD_URL = /^etcd(s?):\/\/(.+)$/i;
 
 /** Parses BACKEND into the addresses of etcd's members. The value `relevo` gives an empty list. */
 export const etcdAddresses: Parser<{
@@ -167,10 +167,10 @@ export const etcdAddresses: Parser<{
   expected:
     'expected etcd://host:port,host:port, or etcds://host:port,host:port for TLS; a login belongs in BACKEND_USER',
   parse(text) {
-    if (text === 'relevo') return { isSecure: false, addresses: [] };
+    if (text.toLowerCase() === 'relevo') return { isSecure: false, addresses: [] };
     const [, tlsSuffix, list = ''] = ETCD_URL.exec(text) ?? [];
     const addresses = endpoints.parse(list);
-    return addresses === null ? null : { isSecure: tlsSuffix === 's', addresses };
+    return addresses === null ? null : { isSecure: tlsSuffix !== '', addresses };
   },
 };
 
@@ -187,7 +187,7 @@ function formatBytes(bytes: number): string {
 }
 
 function parseWholeMs(text: string, defaultUnit?: string): number | null {
-  const ms = durationToMs(text, defaultUnit);
+  const ms = durationToMs(text.toLowerCase(), defaultUnit);
   return Number.isInteger(ms) ? ms : null;
 }
 

@@ -106,7 +106,8 @@ export const TLS_SETTINGS = {
       'connect without one. `false`: a certificate does not log a client in.',
     parser: {
       expected: 'expected true, false or optional',
-      parse: (text) => (text === 'optional' ? text : parsers.boolean.parse(text)),
+      parse: (text) =>
+        text.toLowerCase() === 'optional' ? 'optional' : parsers.boolean.parse(text),
     },
   }),
   clientHostnames: optionalSetting('CLIENT_CERT_ALLOWED_HOSTNAME', {
@@ -126,7 +127,13 @@ export const TLS_SETTINGS = {
     description: 'The allowed cipher suites for TLS 1.2.',
     parser: {
       expected: 'expected names such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, separated by commas',
-      parse: (text) => translateCipherSuites(text.split(',').map((name) => name.trim())),
+      parse: (text) =>
+        translateCipherSuites(
+          text
+            .toUpperCase()
+            .split(',')
+            .map((name) => name.trim()),
+        ),
     },
   }),
 } as const;

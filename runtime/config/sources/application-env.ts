@@ -35,7 +35,7 @@ export function belongsToApplication(
   directory: string,
   isForeign: (name: string) => boolean,
 ): boolean {
-  if ('NODES' in values || /^etcds?:/.test(values['BACKEND'] ?? '')) return false;
+  if ('NODES' in values || /^etcds?:/i.test(values['BACKEND'] ?? '')) return false;
   return isAnotherPackage(directory) ?? Object.keys(values).some(isForeign);
 }
 

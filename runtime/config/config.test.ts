@@ -339,7 +339,7 @@ test('names of Object.prototype are neither settings nor values', () => {
   }
   writeFileSync(join(directory, '.env'), 'PORT=5000\n__proto__=1\n');
   const problems = problemsOf(() => loadNodeConfig([], {}, directory));
-  expect(problems.map(({ name }) => name)).toEqual(['__proto__']);
+  expect(problems.map(({ name }) => name)).toEqual(['line 2']);
 });
 
 test('an error shows a value without control characters', () => {

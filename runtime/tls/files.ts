@@ -136,7 +136,8 @@ function createContext(options: SecureContextOptions, files: IdentityFiles): Sec
 function readBytes(path: string | null, problems: string[]): Buffer | null {
   if (path === null) return null;
   try {
-    return toUtf8(readFileSync(path));
+    const bytes = readFileSync(path);
+    return toUtf8(bytes) ?? bytes;
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? String(error);
     const ownerRemedy = code === 'EACCES' ? ownerProblem(path, 'read', dirname(path)) : null;

@@ -36,6 +36,8 @@ const OPTIONS = {
   bundle: true,
   // A bundle names its sources. These names must be the same if node_modules is a link.
   preserveSymlinks: true,
+  // The main file of this package hides its imports from a bundler.
+  alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
   platform: 'node',
   target: 'node20',
   metafile: true,

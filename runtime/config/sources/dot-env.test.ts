@@ -197,3 +197,36 @@ test('a line in UTF-8 after lines in UTF-16 is an error', () => {
   write(stood, Buffer.concat([start, Buffer.from('RELEVO_TIMEOUT=5s\n')]));
   expect(complaintOf(() => loadClientConfig([], {}, stood))).toContain('mixes UTF-16');
 });
+
+test('the words of a setting take any letter case', () => {
+  const lines =
+    'LOG_LEVEL=DEBUG\nLOG_FORMAT=Json\nHOST=LocalHost\nELECTION_TIMEOUT=1000-2000MS\nTLS_MIN_VERSION=tls1.3\nBACKEND=Relevo\nCLIENT_CERT_AUTH=False\nRELEVO_TIMEOUT=5S\n';
+  const loadAll = () =>
+    [loadNodeConfig, loadProxyConfig, loadClientConfig].map((load) => load([], {}, stood));
+  write(stood, lines);
+  const loaded = loadAll();
+  write(
+    stood,
+    lines.replace(/=.*/g, (value) => value.toLowerCase().replace('tls', 'TLS')),
+  );
+  expect(loaded).toEqual(loadAll());
+  expect(loaded[0]).toMatchObject({ logLevel: 'debug' });
+});
+
+test.each([
+  ['NODE_ID=6788\rELECTION_TIMEOUT 10s\r', /line 2 .*expected NAME=value/],
+  ['RELEVO_USER="root:a"b #c"\n', /line 1 .*# begins a comment/],
+  ['DATA_DIR="data\nCLUSTER_NAME=a"\n', /line 1 .*line break only after a comma/],
+  [`#${'x'.repeat(1024 * 1024)}`, /larger than 1 MiB/],
+])('a file of which dotenv would drop a part, or a large one, is an error: %#', (text, problem) => {
+  write(stood, text);
+  expect(complaintOf(() => loadNodeConfig([], {}, stood))).toMatch(problem);
+});
+
+test("a list may span lines, and the lines of an application's value are not ours", () => {
+  write(
+    stood,
+    'RELEVO_ENDPOINTS="\n 127.0.0.1:1,\n 127.0.0.1:2\n"\nNOTE="see\nRELEVO_TIMEOUT for more"\nA="{"a":" #"}"\n',
+  );
+  expect(loadClientConfig([], {}, stood).endpoints).toEqual(['127.0.0.1:1', '127.0.0.1:2']);
+});

@@ -1,19 +1,19 @@
 /**
- * Finds and reads the `.env` file. The package dotenv parses it, but silently drops what it does not understand.
- * So this module also reports malformed lines and unknown names, which would otherwise leave a default
+ * Finds and reads the `.env` file. It reports malformed lines and unknown names, which would otherwise leave a default
  * in effect unnoticed.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { parse } from 'dotenv';
 import { ownerProblem } from '../../lifecycle/file-owner.js';
 import { adviceForVariable } from '../etcd-flags.js';
 import { belongsToApplication, COMMON_NAMES } from './application-env.js';
 import { HTTP_PROXY_VARIABLE, variableNames, PREFIX, type Environment } from './names.js';
 import { nearest } from '../../text/nearest.js';
-import { toUtf8 } from '../../text/encoding.js';
+import { decodeText, REPLACED } from '../../text/encoding.js';
+import { readEnvStatements, type EnvStatement } from '../../text/env-statements.js';
 import type { Problem } from '../problem.js';
 import { CLIENT_SETTINGS, NODE_SETTINGS, PROXY_SETTINGS } from '../settings/index.js';
+import { MIB } from '../settings/units.js';
 
 export const DOT_ENV = '.env';
 
@@ -29,14 +29,9 @@ const ALL_NAMES = [NODE_SETTINGS, PROXY_SETTINGS, CLIENT_SETTINGS]
   .flatMap(variableNames);
 const BARE_NAMES = ALL_NAMES.map((name) => name.replace(PREFIX, ''));
 const CLIENT_NAMES = listNames(CLIENT_SETTINGS);
-/** Matches the start of a line. The groups are the name and, if there is a separator, the value. */
-const ASSIGNMENT = /^\s*(?:export\s+)?([\w.-]+)\s*(?:(?:=|:\s)\s*(.*))?/;
-const BLANK_OR_COMMENT = /^\s*(?:#|$)/;
-/** Matches an unquoted value such as `abc#def`, which dotenv would cut at the `#`. */
-const CUT_BY_HASH = /^(?!["'`])[^#]*[^#\s]#/;
-/** What a byte that is not UTF-8 becomes, such as an umlaut in Windows-1252. */
-const INVALID_BYTE = '\uFFFD';
-const PROTO_LINE = /^\s*(?:export\s+)?__proto__\s*(?:=|:\s)/m;
+const FILE_BYTES_MAX = MIB;
+/** Only a list, such as NODES, has a use for several lines. Elsewhere, a quote may have been left open. */
+const LINE_BREAK_IN_ITEM = /[^,\s][^\S\n]*\n\s*[^,\s]/;
 
 /**
  * Returns the directory in which the user typed the command. npm changes to the package's directory, and sets INIT_CWD.
@@ -68,28 +63,10 @@ export function readDotEnv(
   warnings: Set<string>,
 ): Environment {
   const file = join(directory, DOT_ENV);
-  let bytes: Buffer;
-  try {
-    bytes = readFileSync(file);
-  } catch (error) {
-    const { code = 'an error' } = error as NodeJS.ErrnoException;
-    if (code === 'ENOENT') return {};
-    const remedy = ownerProblem(file, 'read') ?? 'make it a readable file, or remove it';
-    problems.push({
-      name: DOT_ENV,
-      given: '',
-      expected: `cannot read ${file} (${code}); ${remedy}`,
-    });
-    return {};
-  }
-  const text = toUtf8(bytes).toString();
-  // UTF-16 has a zero byte in each ASCII character, and UTF-8 has none.
-  if (text.includes('\0') || (bytes.includes(0) && /\w{3}=/.test(bytes.toString('latin1')))) {
-    const expected = `${file} mixes UTF-16 with another encoding (>> in PowerShell can cause this); write the file again in an editor`;
-    problems.push({ name: DOT_ENV, given: '', expected });
-    return {};
-  }
-  const values = parse(text);
+  const statements = [...readEnvStatements(readText(file, problems))];
+  const values = Object.fromEntries(
+    statements.flatMap(({ name, value }) => (value === null ? [] : [[name, value] as const])),
+  );
   const isShared = belongsToApplication(values, directory, isForeign);
   const isIgnored = (name: string): boolean => isShared && COMMON_NAMES.includes(name);
   for (const name of Object.keys(values)) {
@@ -113,22 +90,62 @@ export function readDotEnv(
     strictness === 'any'
       ? CLIENT_NAMES.flatMap(variableNames).includes(name)
       : !isShared || (ALL_NAMES.includes(name) && !isIgnored(name));
-  for (const problem of findInvalidLines(text, file, isForRelevo)) problems.push(problem);
+  for (const statement of statements) {
+    if (isForRelevo(statement.name)) problems.push(...checkStatement(statement, file));
+  }
   // Another encoding does no harm in a comment, or in a value of an application.
   for (const [name, value] of Object.entries(values)) {
-    if (isForRelevo(name) && value.includes(INVALID_BYTE))
+    if (isForRelevo(name) && value.includes(REPLACED))
       problems.push({
         name,
         given: `in ${file}`,
         expected: 'this is not UTF-8; save the file as UTF-8',
       });
   }
-  // The first loop misses the name __proto__, because it never becomes a key of the parsed object.
-  if (strictness === 'ours' && PROTO_LINE.test(text)) {
-    const expected = 'no setting has this name; remove the line';
-    problems.push({ name: '__proto__', given: `in ${file}`, expected });
-  }
   return Object.fromEntries(Object.entries(values).filter(([name]) => !isIgnored(name)));
+}
+
+/** Returns an empty text if there is no file. It also does so, and adds to `problems`, if the file is unusable. */
+function readText(file: string, problems: Problem[]): string {
+  const refuse = (expected: string): string => {
+    problems.push({ name: DOT_ENV, given: '', expected });
+    return '';
+  };
+  let bytes: Buffer;
+  try {
+    bytes = readStart(file, FILE_BYTES_MAX + 1);
+  } catch (error) {
+    const { code = 'an error' } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT') return '';
+    const remedy = ownerProblem(file, 'read') ?? 'make it a readable file, or remove it';
+    return refuse(`cannot read ${file} (${code}); ${remedy}`);
+  }
+  if (bytes.length > FILE_BYTES_MAX)
+    return refuse(
+      `${file} is larger than ${FILE_BYTES_MAX / MIB} MiB, the limit for settings; shorten it, or work in another folder`,
+    );
+  const text = decodeText(bytes);
+  // UTF-16 has a zero byte in each ASCII character, and UTF-8 has none.
+  if (text.includes('\0') || (bytes.includes(0) && /\w{3}=/.test(bytes.toString('latin1'))))
+    return refuse(
+      `${file} mixes UTF-16 with another encoding (>> in PowerShell can cause this); write the file again in an editor`,
+    );
+  return text;
+}
+
+/** It does not ask for the file's size, because a password manager may supply `.env` as a named pipe. */
+function readStart(file: string, bytesMax: number): Buffer {
+  const bytes = Buffer.allocUnsafe(bytesMax);
+  const descriptor = openSync(file, 'r');
+  try {
+    for (let length = 0; ;) {
+      const read = readSync(descriptor, bytes, length, bytesMax - length, null);
+      if (read === 0) return bytes.subarray(0, length);
+      length += read;
+    }
+  } finally {
+    closeSync(descriptor);
+  }
 }
 
 /** Returns true for a name that resembles no setting of Relevo or etcd. */
@@ -163,26 +180,14 @@ function checkClientName(name: string): string | null {
   return isForRelevo ? checkSettingName(name) : null;
 }
 
-/**
- * Finds what the parser would drop: a line without `=`, such as `ELECTION_TIMEOUT 10s`, and the rest of a value after
- * `#`. Multi-line values are not allowed. A line may contain a secret, so a problem shows only the name of its setting.
- */
-function findInvalidLines(
-  text: string,
-  file: string,
-  isForRelevo: (name: string) => boolean,
-): readonly Problem[] {
-  return text.split(/\r?\n/).flatMap((line, index) => {
-    const [, name = '', value] = ASSIGNMENT.exec(line) ?? [];
-    if (!isForRelevo(name) || BLANK_OR_COMMENT.test(line)) return [];
-    if (value !== undefined && !CUT_BY_HASH.test(value)) return [];
-    const given = ALL_NAMES.includes(name) ? `"${name} ..." (${file})` : `in ${file}`;
-    const expected =
-      value === undefined
-        ? 'expected NAME=value'
-        : '# begins a comment; put quotes around the value, or a space before the comment';
-    return [{ name: `line ${index + 1}`, given, expected }];
-  });
+/** A line may contain a secret, so a problem shows only the name of its setting. */
+function checkStatement({ line, name, value, problem }: EnvStatement, file: string): Problem[] {
+  const spansLines = LINE_BREAK_IN_ITEM.test(value ?? '');
+  const expected =
+    problem ?? (spansLines ? 'a value may have a line break only after a comma' : null);
+  if (expected === null) return [];
+  const given = ALL_NAMES.includes(name) ? `"${name} ..." (${file})` : `in ${file}`;
+  return [{ name: `line ${line}`, given, expected }];
 }
 
 /**

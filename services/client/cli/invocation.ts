@@ -2,7 +2,6 @@
  * An invocation is one run of a command. It gives the command its settings, connections and output, and applies the
  * global options (timeout, user, base64) to the requests, so that no command handles these options itself.
  */
-import { arrayBuffer } from 'node:stream/consumers';
 import type {
   HashKeysRequest,
   HashKeysResponse,
@@ -16,6 +15,7 @@ import { AdminRefused } from './cluster/status-client.js';
 import { reportedServices, type Services } from './cluster/services.js';
 import type { Connections } from './connections.js';
 import { Interrupted, PreconditionFailed, type ExitCode } from './exit-code.js';
+import { readInput, SIZE_LIMITS } from './input-limits.js';
 import { Printer } from './output/printer.js';
 import { ProxyWarning } from './output/proxy-warning.js';
 import type { Settings } from './settings.js';
@@ -201,7 +201,7 @@ export class Invocation {
    */
   async value(argument: string): Promise<Uint8Array> {
     if (argument !== '-') return parseBytes(argument, this.settings.valuesAreBase64);
-    const bytes = new Uint8Array(await arrayBuffer(this.cli.openInput()));
+    const bytes = new Uint8Array(await readInput(this.cli.openInput(), SIZE_LIMITS.value));
     if (bytes.length > 0) return bytes;
     // A program that fails in a pipe leaves an empty input.
     throw new PreconditionFailed(

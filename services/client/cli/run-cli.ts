@@ -2,11 +2,11 @@
  * Chooses the mode of `relevo`. With a command it runs that command. Without a command it opens the prompt on a
  * terminal, and otherwise runs standard input as a script.
  */
-import { buffer } from 'node:stream/consumers';
 import { Command as Parser, CommanderError } from 'commander';
-import { toUtf8 } from '#runtime/text/encoding.js';
+import { decodeText } from '#runtime/text/encoding.js';
 import { Connections } from './connections.js';
 import { ExitCode, Interrupted } from './exit-code.js';
+import { readInput, SIZE_LIMITS } from './input-limits.js';
 import { withPassword } from './login.js';
 import { refuseUnusedOptions } from './option-scopes.js';
 import { Prompt } from './prompt/prompt.js';
@@ -80,7 +80,7 @@ async function runScript(
   signal: AbortSignal,
 ): Promise<ExitCode> {
   const connections = new Connections(cli);
-  const text = toUtf8(await buffer(cli.openInput())).toString();
+  const text = decodeText(await readInput(cli.openInput(), SIZE_LIMITS.commands));
   let exit: ExitCode = ExitCode.ok;
   for (const line of text.split(/\r?\n/)) {
     if (signal.aborted) return closeIfSafe(ExitCode.interrupted, connections);

@@ -1,7 +1,7 @@
 /** `relevo auth`, `relevo user` and `relevo role` manage logins and permissions, with the same model as etcd. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { STATE_INTERVAL_MS } from '#core/envelope/frames.js';
-import { toUtf8 } from '#runtime/text/encoding.js';
+import { decodeText } from '#runtime/text/encoding.js';
 import type { Access, Auth, KeySelector, Permission, WriteOptions } from '../../index.js';
 import { describeNode } from '../cluster/status-client.js';
 import { formatBytes } from '../output/bytes.js';
@@ -218,8 +218,7 @@ function parseSelector({ invocation, isPrefix }: ActionContext, argument: string
 
 /** Returns the argument, or standard input for `-`, without a final line break. */
 async function readPassword(invocation: Invocation, argument: string): Promise<string> {
-  const text =
-    argument === '-' ? toUtf8(Buffer.from(await invocation.value('-'))).toString() : argument;
+  const text = argument === '-' ? decodeText(Buffer.from(await invocation.value('-'))) : argument;
   const password = text.replace(/\r?\n$/, '');
   requireUtf8(password);
   // An unset variable would lock the user out, or let everybody in.

@@ -1,4 +1,4 @@
-/** `relevo export` prints keys in a format that `relevo import` reads: that of keys.txt, `.env` or JSON. */
+/** `relevo export` prints keys in a format that `relevo import` reads: that of keys.txt, `.env`, JSON or YAML. */
 import { Option } from 'commander';
 import { NO_LEASE, ReadableBytes } from '#core/kv/index.js';
 import { decodeUtf8, describeKey } from '../../library/utf8.js';
@@ -8,24 +8,34 @@ import { requireSeparator } from '../formats/entries.js';
 import { formatEnv } from '../formats/env.js';
 import { formatJson } from '../formats/json.js';
 import { EXPORT_END, EXPORT_HEADER } from '../formats/key-text.js';
+import {
+  checkSize,
+  invalid,
+  KEYS_MAX,
+  SIZE_LIMITS,
+  TOO_MANY_KEYS,
+  type SizeLimit,
+} from '../input-limits.js';
 import type { Invocation } from '../invocation.js';
 import { momentOption, NEWEST_REVISION, resolveMoment, type Moment } from '../moment.js';
 import { NO_LIMIT, readPages, type Page } from '../pages.js';
 import { formatKeyCount } from '../undo/preview.js';
 
-const FORMATS = ['text', 'env', 'json'] as const;
+const FORMATS = ['text', 'env', 'json', 'yaml'] as const;
+/** Begins an error about a limit. The text format has far higher limits. */
+const REFUSAL = 'import would refuse this export, so use --format text';
 
 export const exportKeys: Command<[string?], { rev?: Moment; format?: (typeof FORMATS)[number] }> = {
   name: 'export',
   usage: '[prefix]',
-  summary: 'print keys and values as text, .env or JSON, which you can edit and import',
+  summary: 'print keys and values as text, .env, JSON or YAML, which you can edit and import',
   completes: 'key',
   failsFast: true,
   savesData: true,
   options(parser) {
     parser
       .addOption(
-        new Option('--format <format>', 'env and json leave out the prefix').choices(FORMATS),
+        new Option('--format <format>', 'env, json and yaml leave out the prefix').choices(FORMATS),
       )
       .addOption(momentOption('--rev', 'read the keys at this revision or time'));
   },
@@ -40,22 +50,39 @@ export const exportKeys: Command<[string?], { rev?: Moment; format?: (typeof FOR
       await printText(invocation, pages);
     } else {
       // Nothing is printed before all is checked, because an import could not tell that a `.env` is incomplete.
-      const settings = await readSettings(invocation, pages, prefix);
-      const formatAll = format === 'env' ? formatEnv : formatJson;
-      print.bytes(Buffer.from(formatAll(settings, cli.stdout.needsAscii === true)));
+      const settings = await readSettings(invocation, pages, prefix, SIZE_LIMITS[format]);
+      print.bytes(await formatSettings(settings, format, cli.stdout.needsAscii === true));
     }
     return ExitCode.ok;
   },
 };
+
+/** Throws a PreconditionFailed if an import would refuse the result. */
+async function formatSettings(
+  settings: ReadonlyMap<string, string>,
+  format: 'env' | 'json' | 'yaml',
+  needsAscii: boolean,
+): Promise<Buffer> {
+  // Other commands start faster without the YAML package.
+  const formatAll =
+    format === 'yaml'
+      ? (await import('../formats/yaml-writer.js')).formatYaml
+      : { env: formatEnv, json: formatJson }[format];
+  const text = formatAll(settings, needsAscii);
+  checkSize(Buffer.byteLength(text), SIZE_LIMITS[format], REFUSAL);
+  if (format === 'yaml') (await import('../formats/yaml.js')).parseYaml(text, REFUSAL);
+  return Buffer.from(text);
+}
 
 /** Returns the values of the permanent keys, by their names without the prefix. */
 async function readSettings(
   { print }: Invocation,
   pages: AsyncIterable<Page>,
   prefix: Uint8Array,
+  limit: SizeLimit,
 ): Promise<Map<string, string>> {
   const settings = new Map<string, string>();
-  let total = 0;
+  let [total, bytes] = [0, 0];
   for await (const { pairs } of pages) {
     total += pairs.length;
     for (const { key, value } of pairs.filter(({ lease }) => lease === NO_LEASE)) {
@@ -65,7 +92,11 @@ async function readSettings(
           `${describeKey(key)} or its value is not UTF-8; use --format text`,
         );
       settings.set(name, text);
+      // Nested YAML does not repeat the names of folders, so only the values are sure to be in the file.
+      bytes += value.length;
     }
+    checkSize(bytes, limit, REFUSAL);
+    if (settings.size > KEYS_MAX) throw invalid(REFUSAL, TOO_MANY_KEYS);
   }
   if (total === 0) print.note('No key has this prefix.');
   if (total > settings.size)

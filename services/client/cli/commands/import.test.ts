@@ -99,6 +99,29 @@ test.each([
     '[\n{"key":"a/","flags":0,"value":""},{"key":"a/b","flags":0,"value":"eA=="}]',
     { 'a/': '', 'a/b': 'x' },
   ],
+  [
+    'a.yml',
+    'a: [False, TRUE, Null, ~, "False", fALSE, yes, {b: NULL}]\nb: False',
+    { a: '[false,true,null,null,"False","fALSE","yes",{"b":null}]', b: 'False' },
+  ],
+  [
+    'a.json',
+    '{"a": {}, "b": {"c": null, "d": [{}, {"e": {"f": "\\u00e9"}}, [], 1E+2]}}',
+    { a: '{}', 'b/c': 'null', 'b/d': '[{},{"e":{"f":"é"}},[],1E+2]' },
+  ],
+  [
+    'a',
+    '[{"LockIndex":0,"Key":"a/","Flags":0,"Value":null},{"Key":"a/b","Flags":0,"Value":"eA=="}]',
+    { 'a/': '', 'a/b': 'x' },
+  ],
+  ['a.json', '{ // note\r "a": [\r 1,\r 2\r ]\r}\r', { a: '[1,2]' }],
+  ['a.yml', '# note\ra: [1, 2]\rb: |\r  x\r', { a: '[1,2]', b: 'x\n' }],
+  ['a', '# note\ra = 1\rb = 2\r', { a: '1', b: '2' }],
+  [
+    '.env',
+    `A="{"a":1}" # note\nB="x" # or "y"\nC=it's # don't\nD={"a":1} # not "b"\nE='{"a":"b #1"}'`,
+    { A: '{"a":1}', B: 'x', C: "it's", D: '{"a":1}', E: '{"a":"b #1"}' },
+  ],
 ])('imports %s with %j', async (name, text, expected) => {
   expect((await importFile(name, text)).exit).toBe(0);
   expect(await state()).toEqual(expected);
@@ -122,6 +145,17 @@ test.each([
   ['a.json', 'add --format consul', '[{"key": "a", "value": "true"}]'],
   ['a.env', 'not UTF-8', Buffer.from('A=é', 'latin1')],
   ['a', 'add --format', 'A=1'],
+  ['a.yml', 'line 2: it is not UTF-8', Buffer.from('a: 1\nb: é', 'latin1')],
+  ['a.yml', 'not UTF-8', Buffer.from('\ufeffa: \ud800x', 'utf16le')],
+  ['a', 'not UTF-8', Buffer.from('\ufeffa = \ud800x', 'utf16le')],
+  ['a.yml', 'zero bytes', 'a: 1\nb\0:\0 \0c\0'],
+  ['a.yml', 'put single quotes around it', 'a: @name@'],
+  ['a.yml', 'put single quotes around it', 'a: *.log'],
+  ['a.yml', 'put single quotes around it', 'a: "C:\\Users"'],
+  ['a.json', 'expected an object', '[1]'],
+  ['a.json', 'the file has no keys', '[]\n'],
+  ['a.json', 'line 2: the key a/b is also in', '{"a/b": 1,\n"a": {"b": 2}}'],
+  ['a', 'surrogate', '[{"key": "\\ud800", "flags": 0, "value": ""}]'],
 ])('refuses %s with "%s"', async (name, problem, text) => {
   const { exit, err } = await importFile(name, text);
   expect(err).toContain(problem);
@@ -134,6 +168,9 @@ test.each([
   'PASSWORD:s3cret',
   'PASSWORD:\nB=s3cret',
   'PASSWORD=s3cret#1',
+  'PASSWORD="{"a":"s3cret #4","b":2}"',
+  'PASSWORD={"a":"s3cret #4"}',
+  'PASSWORD="["#s3cret"]"',
   'db/password=s3cret',
   '__proto__=s3cret',
   'A=s3cret',
@@ -195,6 +232,7 @@ const anyText = fc.oneof(
 
 test.each([
   ['json', anyText, anyText],
+  ['yaml', anyText, anyText],
   ['env', fc.stringMatching(/^[\w.-]{1,5}$/), awkward],
 ])('random keys survive an export and an import as %s', async (format, name, value) => {
   let copied = 0;
@@ -217,6 +255,7 @@ test.each([
   ['env', 'z/b', '1', 'the name "z/b"'],
   ['env', 'z', '\'#"#`#', 'the value of "z"'],
   ['json', 'z', Buffer.of(0xff), '"app/z"'],
+  ['yaml', 'z', Buffer.of(0xff), '"app/z"'],
 ])('an export as %s refuses %s by name, and prints nothing', async (format, key, value, named) => {
   await client.put('app/a', 1);
   await client.put(`app/${key}`, value);

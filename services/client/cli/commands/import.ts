@@ -2,8 +2,9 @@
 import { Option } from 'commander';
 import type { Command } from '../command.js';
 import { PreconditionFailed, UsageError } from '../exit-code.js';
-import { invalid, requireSeparator } from '../formats/entries.js';
+import { requireSeparator } from '../formats/entries.js';
 import { IMPORT_FORMATS, readImportFile, type FileOptions } from '../formats/import-file.js';
+import { invalid } from '../input-limits.js';
 import type { Invocation } from '../invocation.js';
 import { parsePositiveNumber } from '../option-values.js';
 import { hasLease, planState, planSteps, stepsToCreate, type Entry } from '../undo/plan.js';

@@ -85,7 +85,7 @@ export const GROUPS: readonly CommandGroup[] = [
     rows: [
       [undo, '', 'undo wrong writes, or bring back deleted keys'],
       [history, 'city', 'show what changed, when, and who did it'],
-      [exportKeys, 'app/', 'print keys as text, .env or JSON'],
+      [exportKeys, 'app/', 'print keys as text, .env, JSON or YAML'],
       [importKeys, 'FILE', 'write the keys of such a file, or of YAML'],
     ],
   },

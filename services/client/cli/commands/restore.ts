@@ -16,10 +16,11 @@ import {
   describeVoters,
   type WriteState,
 } from '../backup/new-cluster.js';
-import { withPlainFile } from '../backup/plain-file.js';
+import { isBackup, withPlainFile } from '../backup/plain-file.js';
 import { refuseWrongSource } from '../backup/wrong-source.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { checkSize, listOmissions } from '../backup/restore-checks.js';
+import { SIZE_LIMITS, type SizeLimit } from '../input-limits.js';
 import type { Invocation } from '../invocation.js';
 import { Progress } from '../output/progress.js';
 import { toArgv, type Options } from '../settings.js';
@@ -36,6 +37,14 @@ const NODE_FLAGS = {
 
 const OTHER_VOTERS =
   'Correct NODES on each host (ID=HOST:PORT for each node; here also --nodes), and restore again into an empty directory.';
+
+/** A small file gets to `BackupReader`, which says more exactly what is wrong with it. */
+const NO_BACKUP: SizeLimit = {
+  bytes: 1024 * 1024,
+  problem: 'it does not begin like a Relevo backup, or like a snapshot of etcd',
+};
+
+const chooseLimit = (head: Buffer): SizeLimit => (isBackup(head) ? SIZE_LIMITS.backup : NO_BACKUP);
 
 interface RestoreOptions extends Options {
   readonly at?: Moment;
@@ -98,7 +107,7 @@ export const restore: Command<[string, string?], RestoreOptions> = {
         restoreFile(invocation, path, { config, write: announceAndWrite }, options);
       return isArchive
         ? withArchivedBackup(invocation, file, options.at ?? null, restoreFrom)
-        : withPlainFile(invocation, file, restoreFrom);
+        : withPlainFile(invocation, file, chooseLimit, restoreFrom);
     });
     printResult(invocation, config, result);
     return ExitCode.ok;

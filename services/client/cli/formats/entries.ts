@@ -1,22 +1,39 @@
-/** What the parsers of all formats share: errors that name their place, and the check that each key comes once. */
-import { PreconditionFailed, UsageError } from '../exit-code.js';
+/** What the parsers of all formats share: a list of entries within the limits, in which each key comes once. */
+import { UsageError } from '../exit-code.js';
+import { invalid, KEYS_MAX, SIZE_LIMITS, TOO_MANY_KEYS } from '../input-limits.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Entry } from '../undo/plan.js';
 
-/** `location` names the entry in an error, as in `keys.txt, line 3`. */
-export type LocatedEntry = Entry & { readonly location: string };
+export class EntryList {
+  readonly #entries: { readonly entry: Entry; readonly location: string }[] = [];
+  readonly #isLimited: boolean;
+  #bytes = 0;
 
-export const invalid = (location: string, problem: string): Error =>
-  new PreconditionFailed(`${location}: ${problem}; nothing was changed`);
+  /** An export of ours may have any number of keys. */
+  constructor(isLimited = true) {
+    this.#isLimited = isLimited;
+  }
 
-/** Sorts by key. Throws if two entries have the same key. */
-export function sortUnique(entries: LocatedEntry[]): Entry[] {
-  entries.sort((a, b) => a.key.compare(b.key));
-  return entries.map(({ location, ...entry }, index) => {
-    const previous = entries[index - 1];
-    if (!previous?.key.equals(entry.key)) return entry;
-    throw invalid(location, `the key ${formatBytes(entry.key)} is also in ${previous.location}`);
-  });
+  /** `location` names the entry in an error, as in `keys.txt, line 3`. Throws beyond a limit. */
+  add(entry: Entry, location: string): void {
+    this.#entries.push({ entry, location });
+    this.#bytes += entry.key.length + entry.value.length;
+    if (!this.#isLimited) return;
+    if (this.#entries.length > KEYS_MAX) throw invalid(location, TOO_MANY_KEYS);
+    // A small file can get here, because each key repeats the names of the objects around it.
+    if (this.#bytes > SIZE_LIMITS.json.bytes)
+      throw invalid(location, `with all keys written in full, ${SIZE_LIMITS.json.problem}`);
+  }
+
+  /** Sorts by key. Throws if two entries have the same key. */
+  sorted(): Entry[] {
+    this.#entries.sort((a, b) => a.entry.key.compare(b.entry.key));
+    return this.#entries.map(({ entry, location }, index) => {
+      const previous = this.#entries[index - 1];
+      if (!previous?.entry.key.equals(entry.key)) return entry;
+      throw invalid(location, `the key ${formatBytes(entry.key)} is also in ${previous.location}`);
+    });
+  }
 }
 
 export function decodeBase64(text: unknown, location: string): Buffer {

@@ -1,56 +1,26 @@
 /** Reads and writes `.env` files. In both directions, dotenv alone decides what a line means. */
-import { parse } from 'dotenv';
+import { readEnvStatements } from '#runtime/text/env-statements.js';
 import { PreconditionFailed } from '../exit-code.js';
+import { invalid } from '../input-limits.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Entry } from '../undo/plan.js';
-import { invalid, sortUnique, type LocatedEntry } from './entries.js';
+import { EntryList } from './entries.js';
 
 /** A line must keep its meaning before these lines, which would close any quote that it leaves open. */
 const CLOSING_QUOTES = '#\'\n#"\n#`\n';
-
-// dotenv does not say which lines it has used. These patterns follow its grammar, but only to find the other lines.
-const BLANK = String.raw`[^\S\n]`;
-const QUOTED = ["'", '"', '`']
-  .map((quote) => String.raw`${quote}(?:\\${quote}|[^${quote}])*${quote}`)
-  .join('|');
-const NAME = String.raw`(?:export${BLANK}+)?(?<name>[\w.-]+)(?:${BLANK}*=|:${BLANK})`;
-const VALUE = String.raw`\s*(?<quoted>${QUOTED})${BLANK}*|[^#\n]*`;
-/** Matches an assignment, whose quoted value may span lines, or a comment, or an empty line. */
-const STATEMENT = String.raw`${BLANK}*(?:${NAME}(?:${VALUE}))?(?:#[^\n]*)?(?:\n|$)`;
-/** Matches a line whose first `#` has no space before it, as in `PASSWORD=abc#def`. */
-const CUT_BY_HASH = /^[^#]*[^#\s]#/;
 
 /**
  * Returns sorted entries. Throws a PreconditionFailed if dotenv would drop a line, or the end of a value. The error has
  * the number of the line but not its text, which may be a secret.
  */
-export function parseEnv(content: string, file: string): Entry[] {
-  const text = content.replace(/\r\n?/g, '\n');
-  const values = new Map(Object.entries(parse(text)));
-  const statements = new RegExp(STATEMENT, 'y');
-  const entries: LocatedEntry[] = [];
-  for (let line = 1; statements.lastIndex < text.length;) {
+export function parseEnv(text: string, file: string): Entry[] {
+  const entries = new EntryList();
+  for (const { line, name, value, problem } of readEnvStatements(text)) {
     const location = `${file}, line ${line}`;
-    const match = statements.exec(text);
-    if (match === null)
-      throw invalid(
-        location,
-        'expected NAME=value, with only A-Z, a-z, 0-9, _, . and - in the name',
-      );
-    const [statement] = match;
-    line += statement.split('\n').length - 1;
-    const { name, quoted } = match.groups ?? {};
-    if (name === undefined) continue;
-    const value = values.get(name);
-    if (value === undefined) throw invalid(location, 'dotenv cannot read this name');
-    if (quoted === undefined && CUT_BY_HASH.test(statement))
-      throw invalid(
-        location,
-        '# begins a comment. Put quotes around the value, or a space before the comment',
-      );
-    entries.push({ key: Buffer.from(name), value: Buffer.from(value), location });
+    if (problem !== null) throw invalid(location, problem);
+    entries.add({ key: Buffer.from(name), value: Buffer.from(value ?? '') }, location);
   }
-  return sortUnique(entries);
+  return entries.sorted();
 }
 
 /** Throws a PreconditionFailed for the first setting that dotenv would not read back unchanged. */
@@ -72,7 +42,10 @@ function formatLine(name: string, value: string): string | undefined {
   const spellings = isPlain ? [value] : [`'${value}'`, `"${escaped}"`, value, `\`${value}\``];
   return spellings
     .map((spelling) => `${name}=${spelling}\n`)
-    .find((line) => parse(line + CLOSING_QUOTES)[name] === value);
+    .find((line) => {
+      const [read] = readEnvStatements(line + CLOSING_QUOTES);
+      return read?.name === name && read.value === value && read.problem === null;
+    });
 }
 
 const cannotHold = (what: string, name: string): Error =>

@@ -1,20 +1,20 @@
 /** Reads the input of `relevo import`, whose first bytes or name tell its format. */
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
+import { stripComments } from 'jsonc-parser';
 import { parseStateLine } from '#core/kv/index.js';
-import { toUtf8 } from '#runtime/text/encoding.js';
-import { decodeUtf8 } from '../../library/utf8.js';
+import { decodeStrictly, decodeText, REPLACED, toUtf8 } from '#runtime/text/encoding.js';
 import { BackupReader, tryRead } from '../backup/backup-reader.js';
 import { EtcdSnapshotFile } from '../backup/etcd-snapshot-file.js';
-import { readHead, withPlainFile } from '../backup/plain-file.js';
+import { BACKUP_START, isBackup, readHead, withPlainFile } from '../backup/plain-file.js';
+import { invalid, SIZE_LIMITS, type SizeLimit } from '../input-limits.js';
 import type { Invocation } from '../invocation.js';
 import { Progress } from '../output/progress.js';
 import type { Entry } from '../undo/plan.js';
 import { isInScope, type Scope } from '../undo/scope.js';
-import { invalid } from './entries.js';
 import { parseEnv } from './env.js';
-import { parseConsul, parseJson, toPlainJson } from './json.js';
-import { EXPORT_HEADER, parseEtcdJson, parseKeyText } from './key-text.js';
+import { parseConsul, parseJson } from './json.js';
+import { EXPORT_HEADER, hasOwnHeader, parseEtcdJson, parseKeyText } from './key-text.js';
 
 /** Backups and snapshots are always recognized, so they need no name. */
 export const IMPORT_FORMATS = ['env', 'json', 'yaml', 'consul', 'etcdctl', 'text'] as const;
@@ -26,12 +26,6 @@ type Format = (typeof IMPORT_FORMATS)[number];
  */
 const ETCDCTL_START =
   /^\{("count":\d+(\}|,"(header|kvs)")|"kvs":\[|"header":\{(\}|"(cluster_id|member_id|revision)"))/;
-
-/**
- * How a backup or a node's snapshot begins. Settings may have a "backup" too, so the number of the format must follow.
- * A later format of an export must begin with `{"export":{"format":2}}`, which `BackupReader` refuses.
- */
-const BACKUP_START = /^\{"(backup|snapshot|export)":\{"format":\d/;
 
 export interface FileOptions {
   readonly format?: Format;
@@ -51,13 +45,22 @@ export function readImportFile(
   options: FileOptions,
 ): Promise<Entry[]> {
   const name = source === '-' ? 'standard input' : source;
-  return withPlainFile(invocation, source, async (path) => {
+  const limitFor = (head: Buffer): SizeLimit => chooseLimit(name, head, options);
+  return withPlainFile(invocation, source, limitFor, async (path) => {
     const entries = [];
     for await (const entry of readEntries(invocation, path, name, options)) {
       if (isInScope(scope, entry.key)) entries.push(entry);
     }
     return entries;
   });
+}
+
+function chooseLimit(name: string, headBytes: Buffer, options: FileOptions): SizeLimit {
+  if (!options.format && isBackup(headBytes)) return SIZE_LIMITS.backup;
+  const head = decodeText(headBytes);
+  const format = options.format ?? detectFormat(name, head);
+  if (format === 'text' && hasOwnHeader(head)) return SIZE_LIMITS.export;
+  return SIZE_LIMITS[format === 'consul' || format === 'etcdctl' ? 'json' : format];
 }
 
 async function* readEntries(
@@ -76,7 +79,7 @@ async function* readEntries(
       snapshot.close();
     }
   }
-  const head = toUtf8(await readHead(path)).toString();
+  const head = decodeText(await readHead(path));
   if (!options.format && BACKUP_START.test(head)) {
     const backup = new BackupReader(path, progress);
     yield* parseStateLines(backup.keyLines(backup.check()));
@@ -90,7 +93,7 @@ async function* readEntries(
     );
   if (head.startsWith('# outdated '))
     invocation.print.note(`${name} is marked as outdated: it may lack the newest writes`);
-  const bytes = tryRead(name, () => toUtf8(readFileSync(path)));
+  const bytes = tryRead(name, () => readFileSync(path));
   yield* await parse(options.format ?? detectFormat(name, head), bytes, name, options);
 }
 
@@ -102,10 +105,11 @@ function detectFormat(name: string, head: string): Format {
   const named = extensions.findLast((each) => /^(env|jsonc?|ya?ml)$/.test(each));
   if (named === 'env') return 'env';
   if (named === 'yaml' || named === 'yml') return 'yaml';
-  const start = toPlainJson(head).replace(/\s/g, '');
+  const start = stripComments(head).replace(/\s/g, '');
   if (ETCDCTL_START.test(start)) return 'etcdctl';
+  if (start === '[]') return 'consul';
   if (start.startsWith('[{')) {
-    if (start.includes('"flags":')) return 'consul';
+    if (/"[fF]lags":/.test(start)) return 'consul';
     // The values of some other list may only look like base64.
     throw invalid(
       name,
@@ -123,19 +127,23 @@ async function parse(
 ): Promise<Entry[]> {
   if (document !== undefined && format !== 'yaml')
     throw invalid(name, '--document is only for YAML. If it is YAML, add --format yaml');
-  if (format === 'text') return parseKeyText(bytes, name, prune);
-  if (format === 'etcdctl') return parseEtcdJson(bytes, name);
-  const text = decodeUtf8(bytes);
-  if (text === null) throw invalid(name, 'it is not UTF-8 text');
-  if (format === 'env') return parseEnv(text, name);
-  if (format === 'consul') return parseConsul(text, name);
+  if (format === 'text')
+    return parseKeyText(toUtf8(bytes) ?? refuseEncoding(bytes, name), name, prune);
+  const text = decodeStrictly(bytes) ?? refuseEncoding(bytes, name);
+  // UTF-32 has them too, and so has a line that `>>` in PowerShell has appended.
+  if (text.includes('\0'))
+    throw invalid(name, 'it has zero bytes, as UTF-16 has. Save the whole file as UTF-8');
   // Other commands start faster without the YAML package.
-  const { parseNested } = await import('./nested.js');
-  if (format === 'yaml') return parseNested(text, name, document);
-  const json = toPlainJson(text);
-  // Broken JSON may be valid YAML with another meaning.
-  parseJson(json, name);
-  return parseNested(json, name);
+  if (format === 'yaml') return (await import('./yaml.js')).parseYaml(text, name, document);
+  return PARSERS[format](text, name);
+}
+
+const PARSERS = { env: parseEnv, json: parseJson, consul: parseConsul, etcdctl: parseEtcdJson };
+
+function refuseEncoding(bytes: Buffer, name: string): never {
+  const [valid = ''] = decodeText(bytes).split(REPLACED, 1);
+  const line = valid.split(/\r\n?|\n/).length;
+  throw invalid(`${name}, line ${line}`, 'it is not UTF-8 text. Save the file as UTF-8');
 }
 
 function* parseStateLines(lines: Iterable<string>): Generator<Entry> {

@@ -43,13 +43,13 @@ test.each([
 
 test("etcdctl's JSON keeps all bits of a lease, and omits an empty value", () => {
   const json = '{"header":{},"kvs":[{"key":"/w==","value":"","lease":7587869165154215937}]}';
-  expect(parseEtcdJson(Buffer.from(json), 'f')).toEqual([
+  expect(parseEtcdJson(json, 'f')).toEqual([
     { key: Buffer.of(0xff), value: Buffer.of(), lease: 7587869165154215937n },
   ]);
 });
 
 test.each([
-  ['"kvs":[', 'cannot read its JSON'],
+  ['"kvs":[', 'invalid JSON'],
   ['"kvs":1', 'not a list'],
   ['"more":true', 'incomplete'],
   ['"kvs":[{"key":"YQ=="},{"key":"Yg=="}]', 'without --keys-only'],
@@ -57,5 +57,5 @@ test.each([
   ['"kvs":[{"key":"YQ==","value":"a b"}]', 'not base64'],
   ['"kvs":[{"key":"YQ==","lease":9999999999999999999}]', '64 bits'],
 ])('JSON with %s is refused', (fields, problem) => {
-  expect(() => parseEtcdJson(Buffer.from(`{"header":{},${fields}}`), 'f')).toThrow(problem);
+  expect(() => parseEtcdJson(`{"header":{},${fields}}`, 'f')).toThrow(problem);
 });

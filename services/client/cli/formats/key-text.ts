@@ -1,26 +1,33 @@
 /** Parses the text of `export` and keys.txt (`core/kv/text/readable-bytes.ts`), and the JSON of `etcdctl get`. */
 import { int64Of } from '#core/protobuf/index.js';
+import { invalid } from '../input-limits.js';
 import type { Entry } from '../undo/plan.js';
-import { decodeBase64, invalid, sortUnique, type LocatedEntry } from './entries.js';
+import { decodeBase64, EntryList } from './entries.js';
+import { walkJson } from './json-walk.js';
 
 /** The first line of an export. It names no revision and no time, so the file changes only with its keys. */
 export const EXPORT_HEADER = String.raw`# Keys and values for "relevo import". Escapes: \\ \n \r \t \xNN`;
 /** The last line of an export. It has no count or checksum, because people edit the file. */
 export const EXPORT_END = '# end';
 
+/** Whether the text begins like an export, or like the keys.txt of a node. */
+export const hasOwnHeader = (head: string): boolean =>
+  head.startsWith(EXPORT_HEADER) || /^# (?:revision|outdated) \d/.test(head);
+
 const SHORT_ESCAPES: Readonly<Record<string, number>> = { '\\': 0x5c, n: 0x0a, r: 0x0d, t: 0x09 };
 
 /**
- * Returns sorted entries. It ignores what editors add: CRLF, and blanks around keys and values.
+ * Returns sorted entries. It ignores what editors add: other line ends, and blanks around keys and values.
  * An export must end with `EXPORT_END`, and with `needsEnd` so must any other text.
  */
 export function parseKeyText(bytes: Buffer, name: string, needsEnd = false): Entry[] {
-  const entries: LocatedEntry[] = [];
+  const entries = new EntryList(!hasOwnHeader(bytes.toString('latin1', 0, EXPORT_HEADER.length)));
+  const lineEnd = bytes.includes('\n') ? 0x0a : 0x0d;
   let [isExport, hasEnd] = [false, false];
   let start = 0;
   for (let number = 1; start < bytes.length; number++) {
-    const lineFeed = bytes.indexOf(0x0a, start);
-    const end = lineFeed === -1 ? bytes.length : lineFeed;
+    const next = bytes.indexOf(lineEnd, start);
+    const end = next === -1 ? bytes.length : next;
     const line = trimBlanks(bytes.toString('latin1', start, end));
     start = end + 1;
     isExport ||= line === EXPORT_HEADER;
@@ -34,14 +41,14 @@ export function parseKeyText(bytes: Buffer, name: string, needsEnd = false): Ent
         'expected KEY = VALUE, with a space on each side of =. For another format, add --format env, json or yaml',
       );
     const key = decodeEscapes(trimBlanks(line.slice(0, at)), location);
-    entries.push({ key, value: decodeEscapes(trimBlanks(line.slice(at + 2)), location), location });
+    entries.add({ key, value: decodeEscapes(trimBlanks(line.slice(at + 2)), location) }, location);
   }
   if ((isExport || needsEnd) && !hasEnd)
     throw invalid(
       name,
       `it may be truncated. If it is complete, make "${EXPORT_END}" its last line`,
     );
-  return sortUnique(entries);
+  return entries.sorted();
 }
 
 /** `trim` would also remove the byte 0xa0, which ends characters such as à. */
@@ -63,33 +70,25 @@ function decodeEscapes(text: string, location: string): Buffer {
 }
 
 /** Returns the sorted entries of the output of `etcdctl get -w json`. */
-export function parseEtcdJson(bytes: Buffer, name: string): Entry[] {
-  let response: { kvs?: unknown; more?: unknown };
-  try {
-    // As a number, a lease id would lose its low bits.
-    response = JSON.parse(bytes.toString().replace(/("lease"\s*:\s*)(-?\d+)/g, '$1"$2"')) as object;
-  } catch (error) {
-    throw invalid(name, `cannot read its JSON: ${(error as Error).message}`);
-  }
+export function parseEtcdJson(text: string, name: string): Entry[] {
+  walkJson(text, name);
+  // As a number, a lease id would lose its low bits.
+  const exact = text.replace(/("lease"\s*:\s*)(-?\d[\d.eE+-]*)/g, '$1"$2"');
+  const response = (JSON.parse(exact) ?? {}) as { kvs?: unknown; more?: unknown };
   const { kvs = [], more } = response;
   if (!Array.isArray(kvs)) throw invalid(name, '"kvs" is not a list');
   if (more === true) throw invalid(name, 'it is incomplete; run etcdctl get without --limit');
-  const entries = sortUnique(
-    kvs.map((pair: Record<string, unknown> | null, index) => {
-      const location = `${name}, pair ${index + 1}`;
-      const { key = '', value = '', lease = '0' } = pair ?? {};
-      if (key === '') throw invalid(location, 'it has no key');
-      const id = typeof lease === 'string' && /^-?\d{1,19}$/.test(lease) ? BigInt(lease) : null;
-      if (id === null || id !== BigInt.asIntN(64, id))
-        throw invalid(location, 'its lease is not a number of 64 bits');
-      return {
-        key: decodeBase64(key, location),
-        value: decodeBase64(value, location),
-        lease: int64Of(id),
-        location,
-      };
-    }),
-  );
+  const entries = new EntryList();
+  kvs.forEach((pair: Record<string, unknown> | null, index) => {
+    const location = `${name}, pair ${index + 1}`;
+    const { key = '', value = '', lease = '0' } = pair ?? {};
+    if (key === '') throw invalid(location, 'it has no key');
+    const id = typeof lease === 'string' && /^-?\d{1,19}$/.test(lease) ? BigInt(lease) : null;
+    if (id === null || id !== BigInt.asIntN(64, id))
+      throw invalid(location, 'its lease is not a number of 64 bits');
+    const [keyBytes, valueBytes] = [decodeBase64(key, location), decodeBase64(value, location)];
+    entries.add({ key: keyBytes, value: valueBytes, lease: int64Of(id) }, location);
+  });
   // etcdctl omits an empty value, so a list of only empty values looks the same as the output of --keys-only.
   if (kvs.length > 0 && !kvs.some((pair: object) => 'value' in pair)) {
     throw invalid(
@@ -97,5 +96,5 @@ export function parseEtcdJson(bytes: Buffer, name: string): Entry[] {
       'it has no values; run etcdctl get without --keys-only. If all values are empty, add "value":"" to one pair',
     );
   }
-  return entries;
+  return entries.sorted();
 }

@@ -1,27 +1,42 @@
 /**
- * Turns YAML into keys, and also JSON, which is a subset of it. Nested names are joined with `/`,
- * and a list is one JSON value. This reads the syntax tree, because JavaScript's values would lose the text of `1.10`,
- * and the lines for errors.
+ * Turns YAML into keys. Nested names are joined with `/`, and a list is one JSON value. This reads the syntax tree,
+ * because JavaScript's values would lose the text of `1.10`, and the lines for errors.
  */
 import {
+  Composer,
   isAlias,
   isMap,
   isNode,
   isScalar,
   isSeq,
+  Lexer,
   LineCounter,
-  parseAllDocuments,
+  Parser,
   visit,
 } from 'yaml';
-import type { Alias, Document, Node, YAMLMap } from 'yaml';
+import type { Alias, CST, Document, ErrorCode, Node, YAMLMap } from 'yaml';
 import { escapeControl } from '#core/text/safe-text.js';
+import { DEPTH_MAX, invalid, TOO_DEEP } from '../input-limits.js';
 import type { Entry } from '../undo/plan.js';
-import { invalid, sortUnique, type LocatedEntry } from './entries.js';
+import { EntryList } from './entries.js';
 
 /** Any other tag, such as `!Ref` or `!!binary`, means that the value is something else than its text. */
 const PLAIN_TAG = /^tag:yaml\.org,2002:(str|int|float|bool|null|map|seq)$/;
-/** What JSON writes without quotes (RFC 8259, sections 3 and 6). */
-const JSON_LITERAL = /^(true|false|null|-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?)$/;
+/** RFC 8259, section 6. */
+const JSON_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
+/** The spellings of true, false and null in YAML 1.2.2, section 10.3.2. `yes` and `no` are text there. */
+const YAML_WORD = /^(true|True|TRUE|false|False|FALSE|null|Null|NULL)$/;
+/** The syntax tree takes some hundred bytes for each token. A line such as `  port: 80` has eight. */
+const TOKENS_MAX = 3_000_000;
+const ADD_QUOTES = 'if this is text, put single quotes around it';
+/** The errors that text causes if it lacks quotes, such as `@name@` and `a: b`, or has double ones: `"C:\Users"`. */
+const QUOTING_ERRORS: readonly ErrorCode[] = [
+  'BAD_SCALAR_START',
+  'BAD_DQ_ESCAPE',
+  'BLOCK_AS_IMPLICIT_KEY',
+  'UNEXPECTED_TOKEN',
+  'BAD_ALIAS',
+];
 /** Aliases may repeat this many characters in all. A few lines of nested aliases could otherwise fill the memory. */
 const REPEATED_CHARACTERS_MAX = 4_000_000;
 
@@ -29,11 +44,20 @@ const REPEATED_CHARACTERS_MAX = 4_000_000;
  * Returns sorted entries. Throws a PreconditionFailed, with the line, if the text is broken or ambiguous. A text with
  * several documents needs `documentNumber`, which counts from 1.
  */
-export function parseNested(text: string, name: string, documentNumber?: number): Entry[] {
-  return sortUnique([...new NestedFile(text, name, documentNumber).entries()]);
+export function parseYaml(text: string, name: string, documentNumber?: number): Entry[] {
+  // In YAML, CR alone ends a line too, but the library does not know that.
+  return new YamlFile(text.replace(/\r\n?/g, '\n'), name, documentNumber).entries();
 }
 
-class NestedFile {
+/** Returns the JSON for a plain scalar in a list. Returns null if it is a string. */
+export function toJsonLiteral(text: string): string | null {
+  if (text === '' || text === '~') return 'null';
+  if (YAML_WORD.test(text)) return text.toLowerCase();
+  return JSON_NUMBER.test(text) ? text : null;
+}
+
+class YamlFile {
+  readonly #entries = new EntryList();
   readonly #name: string;
   readonly #lines = new LineCounter();
   readonly #document: Document;
@@ -42,25 +66,42 @@ class NestedFile {
 
   constructor(text: string, name: string, documentNumber: number | undefined) {
     this.#name = name;
-    const documents = parseAllDocuments(text, {
+    const composer = new Composer({
       // In this schema, each scalar is a string.
       schema: 'failsafe',
       // The library's check takes quadratic time, so `#fields` does it.
       uniqueKeys: false,
-      prettyErrors: false,
-      lineCounter: this.#lines,
     });
-    this.#document = this.#choose(documents, documentNumber);
+    this.#document = this.#choose([...composer.compose(this.#parse(text))], documentNumber);
     const [error] = this.#document.errors;
-    if (error !== undefined)
-      throw invalid(this.#locate(error.pos[0]), escapeControl(error.message));
+    if (error !== undefined) {
+      const remedy = QUOTING_ERRORS.includes(error.code) ? `; ${ADD_QUOTES}` : '';
+      throw invalid(this.#locate(error.pos[0]), escapeControl(error.message) + remedy);
+    }
     this.#checkTagsAndAliases();
   }
 
-  *entries(): Generator<LocatedEntry> {
+  entries(): Entry[] {
     const root = this.#document.contents;
     if (!isMap(root)) throw this.#invalid(root, 'expected an object, which has names and values');
-    yield* this.#flatten(root, '');
+    this.#flatten(root, '', 1);
+    return this.#entries.sorted();
+  }
+
+  /** Feeds the parser token by token, to stop at a limit before the tree fills the memory or the stack. */
+  *#parse(text: string): Generator<CST.Token> {
+    const parser = new Parser(this.#lines.addNewLine);
+    this.#lines.addNewLine(0);
+    let tokens = 0;
+    for (const token of new Lexer().lex(text)) {
+      yield* parser.next(token);
+      tokens += 1;
+      if (tokens > TOKENS_MAX)
+        throw invalid(this.#name, `it has more than ${TOKENS_MAX} tokens, the limit for YAML`);
+      // The stack also has the document, and a scalar.
+      if (parser.stack.length > DEPTH_MAX + 2) throw invalid(this.#locate(parser.offset), TOO_DEEP);
+    }
+    yield* parser.end();
   }
 
   #choose(documents: readonly Document.Parsed[], number: number | undefined): Document {
@@ -75,52 +116,60 @@ class NestedFile {
     throw invalid(this.#name, `it has no document ${number}; the last one is ${documents.length}`);
   }
 
-  *#flatten(map: YAMLMap, prefix: string): Generator<LocatedEntry> {
-    for (const [name, node] of this.#fields(map)) {
+  #flatten(map: YAMLMap, prefix: string, depth: number): void {
+    for (const [name, node] of this.#fields(map, depth)) {
       if (isMap(node) && node.items.length > 0) {
-        yield* this.#flatten(node, `${prefix}${name}/`);
+        this.#flatten(node, `${prefix}${name}/`, depth + 1);
         continue;
       }
-      const text = isMap(node) || isSeq(node) ? this.#toJson(node) : this.#textOf(node);
+      const text = isMap(node) || isSeq(node) ? this.#toJson(node, depth + 1) : this.#textOf(node);
       const location = this.#locate((node ?? map).range?.[0]);
-      yield { key: Buffer.from(prefix + name), value: Buffer.from(text), location };
+      this.#entries.add({ key: Buffer.from(prefix + name), value: Buffer.from(text) }, location);
     }
   }
 
-  #toJson(node: Node | null): string {
-    if (isSeq(node))
-      return `[${node.items.map((item) => this.#toJson(this.#resolve(item))).join()}]`;
+  #toJson(node: Node | null, depth: number): string {
+    if (isSeq(node)) {
+      this.#checkDepth(node, depth);
+      return `[${node.items.map((item) => this.#toJson(this.#resolve(item), depth + 1)).join()}]`;
+    }
     if (isMap(node)) {
-      const fields = [...this.#fields(node)];
-      return `{${fields.map(([name, value]) => `${JSON.stringify(name)}:${this.#toJson(value)}`).join()}}`;
+      const fields = [...this.#fields(node, depth)];
+      return `{${fields.map(([name, value]) => `${JSON.stringify(name)}:${this.#toJson(value, depth + 1)}`).join()}}`;
     }
     const text = this.#textOf(node);
     const isString = isScalar(node) && (node.type !== 'PLAIN' || node.tag?.endsWith(':str'));
-    if (!isString && text === '') return 'null';
-    return !isString && JSON_LITERAL.test(text) ? text : JSON.stringify(text);
+    return (isString ? null : toJsonLiteral(text)) ?? JSON.stringify(text);
+  }
+
+  /** Aliases and merges add levels that the parser does not see. */
+  #checkDepth(node: Node, depth: number): void {
+    if (depth > DEPTH_MAX) throw this.#invalid(node, TOO_DEEP);
   }
 
   /** Includes the fields that `<<` merges in. Own fields win, and then earlier ones (yaml.org/type/merge.html). */
-  #fields(map: YAMLMap): Map<string, Node | null> {
+  #fields(map: YAMLMap, depth: number): Map<string, Node | null> {
+    this.#checkDepth(map, depth);
     const fields = new Map<string, Node | null>();
     const ownNames = new Set<string>();
     for (const pair of map.items) {
       const [key, value] = [this.#resolve(pair.key), this.#resolve(pair.value)];
-      if (!isScalar(key)) throw this.#invalid(key, 'a name must be text; is this a template?');
+      if (!isScalar(key))
+        throw this.#invalid(key, `a name must be text, so this may be a template; ${ADD_QUOTES}`);
       const name = this.#textOf(key);
       if (ownNames.has(name)) throw this.#invalid(key, `the name "${name}" comes a second time`);
       ownNames.add(name);
-      if (name === '<<' && key.type === 'PLAIN') this.#merge(fields, value);
+      if (name === '<<' && key.type === 'PLAIN') this.#merge(fields, value, depth + 1);
       else fields.set(name, value);
     }
     return fields;
   }
 
-  #merge(fields: Map<string, Node | null>, sources: Node | null): void {
+  #merge(fields: Map<string, Node | null>, sources: Node | null, depth: number): void {
     for (const item of isSeq(sources) ? sources.items : [sources]) {
       const source = this.#resolve(item);
       if (!isMap(source)) throw this.#invalid(source, '<< can merge only objects');
-      for (const [name, value] of this.#fields(source)) {
+      for (const [name, value] of this.#fields(source, depth)) {
         if (!fields.has(name)) fields.set(name, value);
       }
     }
@@ -148,13 +197,19 @@ class NestedFile {
     visit(this.#document, {
       Value: (_, node) => {
         if (node.tag !== undefined && !PLAIN_TAG.test(node.tag))
-          throw this.#invalid(node, `the tag ${node.tag} is not supported; write the value itself`);
+          throw this.#invalid(
+            node,
+            `the tag ${node.tag} is not supported; write the value itself, or ${ADD_QUOTES}`,
+          );
         if (node.anchor !== undefined) anchors.set(node.anchor, node);
       },
       Alias: (_, alias, ancestors) => {
         const target = anchors.get(alias.source);
         if (target === undefined || ancestors.includes(target))
-          throw this.#invalid(alias, `*${alias.source} must name a value that has ended before it`);
+          throw this.#invalid(
+            alias,
+            `*${alias.source} must name a value that has ended before it; ${ADD_QUOTES}`,
+          );
         this.#aliasTargets.set(alias, target);
       },
     });

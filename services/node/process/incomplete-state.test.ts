@@ -354,10 +354,10 @@ describe('while the log enables authentication and the state does not', () => {
     await expectNoRights(node);
   });
 
-  test('a node that has restarted alone serves nothing', async () => {
+  test('a node that has restarted alone serves only the probe of /livez', async () => {
     const node = new Node(20, 20, [ENABLE]).wait(2 * LEADER_WAIT_MS);
     expect(node.replica.completeness.reason).toBeNull();
-    expect(node.served(READS).map(({ name }) => name)).toEqual([]);
+    expect(node.served(READS)).toMatchObject([{ name: 'ListAlarms', kind: RequestKind.staleRead }]);
     await expectNoRights(node);
   });
 

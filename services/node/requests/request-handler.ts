@@ -8,6 +8,7 @@
  *
  * An unexpected error ends only its request. That is safe because nothing here changes the replicated state.
  */
+import { METHODS } from '#core/api/methods.js';
 import type { ClusterContext } from '#core/kv/index.js';
 import { awaitsReply, RequestKind, type Request, type ErrorCode } from '#core/envelope/frames.js';
 import { Forwarding } from '#services/follower/forwarding.js';
@@ -211,8 +212,10 @@ export class RequestHandler {
     const { kind } = request;
     // Only the leader can tell whether an unapplied change of the rights is committed. So a stale read then asks it,
     // and so does a watch, which skips that question only if it has a minimum revision.
-    const { knowsRights } = context.completeness;
-    const rejection = this.#checkAvailability(kind === RequestKind.staleRead, context);
+    // The alarms need no rights. `/livez` reads them, and must not fail only because the cluster has no leader.
+    const knowsRights =
+      context.completeness.knowsRights || request.method === METHODS.ListAlarms.number;
+    const rejection = this.#checkAvailability(kind === RequestKind.staleRead, knowsRights, context);
     if (rejection !== null) {
       this.replies.notDone(source, rejection.code, rejection.message);
     } else if (kind === RequestKind.read || kind === RequestKind.staleRead) {
@@ -239,6 +242,7 @@ export class RequestHandler {
    */
   #checkAvailability(
     isStaleRead: boolean,
+    knowsRights: boolean,
     { divergence, completeness, failure, leader, stopping }: RequestContext,
   ): { code: ErrorCode; message: string } | null {
     // The data of this node differs from that of the majority, so even a stale read could be wrong.
@@ -247,7 +251,7 @@ export class RequestHandler {
       const message = `${this.#name} does not have all data yet: ${completeness.reason}`;
       return { code: 'no-leader', message };
     }
-    if (isStaleRead && !completeness.knowsRights && (leader === null || failure !== null)) {
+    if (isStaleRead && !knowsRights && (leader === null || failure !== null)) {
       const message = `${this.#name} cannot check your rights: its log changes them, and no leader has confirmed that; start the other nodes.`;
       return { code: 'no-leader', message };
     }

@@ -56,9 +56,12 @@ export function walkJson(text: string, file: string, listener?: JsonListener): v
         const content = isString ? checkString(value, row) : text.slice(offset, offset + length);
         listener?.scalar(content, isString, row + 1);
       },
-      onError(code, _offset, _length, row) {
+      onError(code, offset, _length, row) {
         const words = printParseErrorCode(code).replace(/\B[A-Z]/g, ' $&');
-        refuse(row, `invalid JSON: ${words.toLowerCase()}`);
+        // A no-break space or a typographic quote looks like the right character.
+        const unit = text.charCodeAt(offset);
+        const shown = unit > 0x7e ? ` U+${unit.toString(16).toUpperCase().padStart(4, '0')}` : '';
+        refuse(row, `invalid JSON: ${words.toLowerCase()}${shown}`);
       },
     },
     { allowTrailingComma: isLenient, disallowComments: !isLenient },

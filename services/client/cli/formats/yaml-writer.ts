@@ -6,7 +6,7 @@ import { parseTree, type Node } from 'jsonc-parser';
 import { PreconditionFailed } from '../exit-code.js';
 import { DEPTH_MAX } from '../input-limits.js';
 import { parseJson } from './json.js';
-import { toJsonLiteral } from './yaml.js';
+import { FALSE_SPACE, toJsonLiteral } from './yaml.js';
 
 /** What a plain scalar in a block cannot have (YAML 1.2.2, section 7.3.3), and what begins or ends a document. */
 const NOT_PLAIN = /^$|^[ ,[\]{}#&*!|>'"%@`]|^(?:[?-]|---|\.\.\.)(?: |$)|:(?: |$)| #| $/;
@@ -71,7 +71,7 @@ class YamlWriter {
   }
 
   #field(name: string, value: Rendered): string[] {
-    const key = this.#scalar(name, name === '<<');
+    const key = this.#scalar(name, name === '<<' || FALSE_SPACE.test(name));
     const [before, start] = key.length > NAME_LENGTH_MAX ? [[`? ${key}`], ':'] : [[], `${key}:`];
     if (typeof value === 'string') return [...before, value === '' ? start : `${start} ${value}`];
     return [...before, start, ...value.map((line) => `  ${line}`)];

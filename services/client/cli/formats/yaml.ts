@@ -28,6 +28,10 @@ const JSON_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
 const YAML_WORD = /^(true|True|TRUE|false|False|FALSE|null|Null|NULL)$/;
 /** The syntax tree takes some hundred bytes for each token. A line such as `  port: 80` has eight. */
 const TOKENS_MAX = 3_000_000;
+/** Text from a web page has no-break spaces as indents and after `:`. YAML takes them for letters. */
+export const FALSE_SPACE = /^\u00a0|:\u00a0/;
+const USE_SPACES =
+  'it has a no-break space (U+00A0); replace that with a space, or put quotes around the text';
 const ADD_QUOTES = 'if this is text, put single quotes around it';
 /** The errors that text causes if it lacks quotes, such as `@name@` and `a: b`, or has double ones: `"C:\Users"`. */
 const QUOTING_ERRORS: readonly ErrorCode[] = [
@@ -75,6 +79,8 @@ class YamlFile {
     this.#document = this.#choose([...composer.compose(this.#parse(text))], documentNumber);
     const [error] = this.#document.errors;
     if (error !== undefined) {
+      if (FALSE_SPACE.test(text.slice(error.pos[0], error.pos[1])))
+        throw invalid(this.#locate(error.pos[0]), USE_SPACES);
       const remedy = QUOTING_ERRORS.includes(error.code) ? `; ${ADD_QUOTES}` : '';
       throw invalid(this.#locate(error.pos[0]), escapeControl(error.message) + remedy);
     }
@@ -157,6 +163,7 @@ class YamlFile {
       if (!isScalar(key))
         throw this.#invalid(key, `a name must be text, so this may be a template; ${ADD_QUOTES}`);
       const name = this.#textOf(key);
+      if (key.type === 'PLAIN' && FALSE_SPACE.test(name)) throw this.#invalid(key, USE_SPACES);
       if (ownNames.has(name)) throw this.#invalid(key, `the name "${name}" comes a second time`);
       ownNames.add(name);
       if (name === '<<' && key.type === 'PLAIN') this.#merge(fields, value, depth + 1);

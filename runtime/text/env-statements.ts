@@ -30,6 +30,9 @@ const STATEMENT = new RegExp(
   'g',
 );
 
+/** The pattern of dotenv runs out of stack in a quoted value that is a few times as long. */
+const STATEMENT_LENGTH_MAX = 4_000_000;
+const TOO_LONG = `it has more than ${STATEMENT_LENGTH_MAX} characters, the limit for one value in .env`;
 const NO_ASSIGNMENT = 'expected NAME=value, with only A-Z, a-z, 0-9, _, . and - in the name';
 
 /** Yields all statements except comments and empty lines. */
@@ -38,7 +41,9 @@ export function* readEnvStatements(text: string): Generator<EnvStatement> {
   for (const { 0: source, groups = {} } of text.replace(/\r\n?/g, '\n').matchAll(STATEMENT)) {
     const { name, word } = groups;
     if (word !== undefined) yield { line, name: word, value: null, problem: NO_ASSIGNMENT };
-    if (name !== undefined) {
+    else if (name !== undefined && source.length > STATEMENT_LENGTH_MAX)
+      yield { line, name, value: null, problem: TOO_LONG };
+    else if (name !== undefined) {
       const value = new Map(Object.entries(parse(source))).get(name) ?? null;
       const problem = value === null ? 'dotenv cannot read this name' : findCut(source, groups);
       yield { line, name, value, problem };

@@ -3,6 +3,7 @@ import { mkdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { EntryList } from './formats/entries.js';
+import { parseEnv } from './formats/env.js';
 import { walkJson } from './formats/json-walk.js';
 import { EXPORT_HEADER } from './formats/key-text.js';
 import { parseYaml } from './formats/yaml.js';
@@ -132,6 +133,12 @@ test('keys and their bytes are limited, except in an export', () => {
 test('the number of values in JSON and of tokens in YAML is limited', () => {
   expect(() => walkJson(`[${'0,'.repeat(10_000_000)}0]`, 'f')).toThrow('10000000 values');
   expect(() => parseYaml('\n'.repeat(3_000_001), 'f')).toThrow('3000000 tokens');
+});
+
+test('a value in a .env is limited, before dotenv runs out of stack', () => {
+  const parse = (length: number) => parseEnv(`A="${'x'.repeat(length)}"`, 'f');
+  expect(parse(3_999_990)[0]?.value.length).toBe(3_999_990);
+  expect(() => parse(15_000_000)).toThrow('line 1: it has more than 4000000 characters');
 });
 
 test.each(['env', 'yaml'])('an export as %s refuses more than an import takes', async (format) => {

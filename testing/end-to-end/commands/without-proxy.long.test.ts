@@ -1,5 +1,5 @@
 /** The command and the prompt while the only proxy is gone. */
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { registerProxies } from '#runtime/config/index.js';
@@ -125,6 +125,20 @@ test('a prompt keeps to its own cluster, whatever NODES says', async () => {
   expect(await onlyConnected(`import ${file} --yes`)).toContain('need the status of the cluster');
   expect((await (await connect('ada')).range({ all: true })).count).toBe(2);
   expect((await (await other.connect()).range({ all: true })).count).toBe(0);
+});
+
+test('a prompt writes nothing to another cluster at the address of a node', async () => {
+  const { cluster, endpoint, connect } = await ownCluster({ nodes: 1 });
+  const type = openPrompt(temporaryDirectory(), { endpoints: endpoint });
+  await type('cluster');
+  await Promise.all([cluster.kill('proxy'), cluster.kill('ada')]);
+  rmSync(cluster.node('ada').dataDirectory, { recursive: true });
+  await cluster.start('ada');
+  const stranger = await connect('ada');
+  await stranger.put('its-own', 1);
+
+  expect(await type('set a 1 --timeout 2s')).toContain('does not show that it is a node');
+  expect(await stranger.get('a')).toBeNull();
 });
 
 test('at the prompt of npm start, the proxy and the leader may both die', async () => {

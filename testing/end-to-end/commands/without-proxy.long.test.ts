@@ -63,6 +63,8 @@ test('a command that starts during the outage works with the nodes, and says so'
 
   writeFileSync(join(directory, 'keys.env'), 'c=3\n');
   expect((await run(`import ${join(directory, 'keys.env')} --yes`)).status).toBe(0);
+  const { out: written } = await run('set c 4');
+  expect((await run(`undo --rev ${/\d+/.exec(written)?.[0]} --yes`)).status).toBe(0);
   expect((await run('get c')).out).toBe('3\n');
 });
 

@@ -87,6 +87,13 @@ test.each([
   expect((await cluster.members(TIMEOUT_MS)).clusterId).toBe(PROXY);
 });
 
+test('a frozen node does not hold up the answers of the others', async () => {
+  servers.delete(PROXY);
+  servers.set(ADA, new Promise<ClusterView>(() => undefined));
+  const { nodes } = await open({ nodes: NODES }).read(TIMEOUT_MS);
+  expect(nodes.map(({ state }) => state?.incarnation)).toEqual(['', 'bob', 'cy']);
+});
+
 test('the nodes of two clusters are not shown as one', async () => {
   servers.delete(PROXY);
   servers.set(CY, viewOf('cy', 8));

@@ -21,7 +21,9 @@ import { describeSilence, NoAnswer } from './status-client.js';
 const PROXY_WAIT_MS = 3_000;
 /** A shorter timeout does not show that a proxy is gone. */
 const SILENCE_MS_MIN = 1_000;
-const NODE_TIMEOUT_MS = 1_000;
+const NODE_TIMEOUT_MS = 5_000;
+/** How long the first answer of a node waits for the others. One of them may be frozen. */
+const OTHER_NODES_WAIT_MS = 1_000;
 
 export interface ClusterReport extends ClusterView {
   /** Why no proxy answers. It is present if the nodes have answered instead. */
@@ -109,35 +111,40 @@ export class ClusterStatus {
     const answer = this.#reader(proxies).read(timeoutMs);
     if (this.nodes.length === 0) return answer;
 
-    const timer = new AbortController();
-    const problem = await Promise.race([
-      answer.then(
-        () => null,
-        (error: unknown) => (isOutage(error, timeoutMs) ? error.message : null),
-      ),
-      pause(PROXY_WAIT_MS * proxies.length, proxies.map(describeSilence).join('; '), timer),
-    ]).finally(() => timer.abort());
+    const failure = answer.then(
+      () => null,
+      (error: unknown) => (isOutage(error, timeoutMs) ? error.message : null),
+    );
+    const silence = proxies.map(describeSilence).join('; ');
+    const problem = await within(PROXY_WAIT_MS * proxies.length, failure, silence);
     if (problem === null) return answer;
 
-    const view = await this.#readNodes(Math.min(timeoutMs, NODE_TIMEOUT_MS));
+    // Nodes behind a firewall must not delay the answer of a slow proxy.
+    const fromNodes = this.#readNodes(Math.min(timeoutMs, NODE_TIMEOUT_MS));
+    const view = await Promise.race([
+      fromNodes,
+      answer.then(
+        () => null,
+        () => fromNodes,
+      ),
+    ]);
     return view === null ? answer : { ...view, proxyProblem: problem };
   }
 
   /** Returns null if no node of this cluster answers. */
   async #readNodes(timeoutMs: number): Promise<ClusterView | null> {
-    const answers = await Promise.all(
-      this.nodes.map((address) =>
-        this.#reader([address])
-          .read(timeoutMs)
-          .then(
-            (view) => (this.#isOwnNode(view) ? [{ address, view }] : []),
-            () => [],
-          ),
-      ),
+    const answers: { address: string; view: ClusterView }[] = [];
+    const reads = this.nodes.map(async (address) => {
+      const view = await this.#reader([address]).read(timeoutMs);
+      if (!this.#isOwnNode(view)) throw new Error(`${address} is not a node of this cluster`);
+      answers.push({ address, view });
+    });
+    await Promise.any(reads).catch(() => undefined);
+    await within(OTHER_NODES_WAIT_MS, Promise.allSettled(reads), []);
+
+    const [newest, ...others] = answers.toSorted(
+      (a, b) => (ownState(b.view)?.commitIndex ?? 0) - (ownState(a.view)?.commitIndex ?? 0),
     );
-    const [newest, ...others] = answers
-      .flat()
-      .sort((a, b) => (ownState(b.view)?.commitIndex ?? 0) - (ownState(a.view)?.commitIndex ?? 0));
     if (newest === undefined) return null;
 
     this.#source = [newest.address];
@@ -169,6 +176,12 @@ export class ClusterStatus {
     this.#readers.set(key, reader);
     return reader;
   }
+}
+
+/** Resolves with the result of `work`, or with `otherwise` after `ms`. */
+function within<Result>(ms: number, work: Promise<Result>, otherwise: Result): Promise<Result> {
+  const timer = new AbortController();
+  return Promise.race([work, pause(ms, otherwise, timer)]).finally(() => timer.abort());
 }
 
 function isOutage(error: unknown, timeoutMs: number): error is NoAnswer {

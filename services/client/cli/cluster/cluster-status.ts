@@ -36,6 +36,11 @@ export interface ClusterIdentity {
   readonly origin: number;
 }
 
+interface NodeAnswer {
+  readonly address: string;
+  readonly view: ClusterView;
+}
+
 type StatusSettings = Pick<
   Settings,
   'endpoints' | 'nodes' | 'proxyOnly' | 'tls' | 'plaintext' | 'clusterId'
@@ -121,19 +126,22 @@ export class ClusterStatus {
 
     // Nodes behind a firewall must not delay the answer of a slow proxy.
     const fromNodes = this.#readNodes(Math.min(timeoutMs, NODE_TIMEOUT_MS));
-    const view = await Promise.race([
+    const found = await Promise.race([
       fromNodes,
       answer.then(
         () => null,
         () => fromNodes,
       ),
     ]);
-    return view === null ? answer : { ...view, proxyProblem: problem };
+    if (found === null) return answer;
+
+    this.#source = [found.address];
+    return { ...found.view, proxyProblem: problem };
   }
 
   /** Returns null if no node of this cluster answers. */
-  async #readNodes(timeoutMs: number): Promise<ClusterView | null> {
-    const answers: { address: string; view: ClusterView }[] = [];
+  async #readNodes(timeoutMs: number): Promise<NodeAnswer | null> {
+    const answers: NodeAnswer[] = [];
     const reads = this.nodes.map(async (address) => {
       const view = await this.#reader([address]).read(timeoutMs);
       if (!this.#isOwnNode(view)) throw new Error(`${address} is not a node of this cluster`);
@@ -147,11 +155,8 @@ export class ClusterStatus {
     );
     if (newest === undefined) return null;
 
-    this.#source = [newest.address];
-    return withSelfReports(
-      newest.view,
-      others.map(({ view }) => view),
-    );
+    const otherViews = others.map(({ view }) => view);
+    return { address: newest.address, view: withSelfReports(newest.view, otherViews) };
   }
 
   #isOwnNode(view: ClusterView): boolean {

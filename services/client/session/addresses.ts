@@ -4,9 +4,12 @@
  *
  * A program may list nodes after its proxy. Such an address counts as an endpoint only until it turns out to be a node.
  * If only nodes come before it, it stays an endpoint, so a list of nodes works like a list of proxies.
+ * An earlier address that has never greeted is judged by its port: it may be a replaced node, or another name of one.
  */
 import type { Welcome } from '#core/envelope/frames.js';
 import type { ClusterMark, SessionConfig } from './session-types.js';
+
+const portOf = (address: string): string => address.slice(address.lastIndexOf(':') + 1);
 
 export class Addresses {
   /** The addresses that the program has listed, in its order. */
@@ -14,6 +17,7 @@ export class Addresses {
   readonly #mayUseNodes: boolean;
   /** Whether a listed address is a node. It has no entry while that is unknown. */
   readonly #isNode = new Map<string, boolean>();
+  readonly #nodePorts = new Set<string>();
   /** The cluster to which a learned node must belong. It is null until the client knows one. */
   #cluster: ClusterMark | null;
   /** The members by the last proxy, and by the last node. A node may be behind, so its list only adds addresses. */
@@ -119,14 +123,17 @@ export class Addresses {
   }
 
   #setRole(address: string, isNode: boolean): void {
+    if (isNode) this.#nodePorts.add(portOf(address));
     if (this.#listed.includes(address)) this.#isNode.set(address, isNode);
   }
 
   #divide(): void {
     const isNode = (address: string): boolean => this.#isNode.get(address) === true;
+    const seemsNode = (address: string): boolean =>
+      this.#isNode.get(address) ?? this.#nodePorts.has(portOf(address));
     const listed = this.#listed;
     const endpoints = listed.filter(
-      (each, at) => !isNode(each) || listed.slice(0, at).every(isNode),
+      (each, at) => !isNode(each) || listed.slice(0, at).every(seemsNode),
     );
     const all = new Set([...listed, ...this.#membersByProxy, ...this.#membersByNode]);
     this.#endpoints = endpoints;

@@ -244,6 +244,27 @@ describe('a client that lists only nodes', () => {
     }
   });
 
+  describe.each([
+    ['was replaced', 'old:6787,bob:6787', 'dee:6787,bob:6787'],
+    ['has another name', 'localhost:6787,localhost:6788', '127.0.0.1:6787,127.0.0.1:6788'],
+    ['is of an older release', 'ada:6787,bob:6787', undefined],
+  ])('of which the first %s', (_, list, nodes) => {
+    test.each(['dead', 'silent', 'rejects'] as const)('misses no proxy if that %s', (behaviour) => {
+      const [first = '', second = ''] = list.split(',');
+      const servers = new Servers({ endpoints: [first, second] }).announce({ nodes }, second);
+      expect(servers.set(behaviour, first).write().result).toBe(second);
+      servers.pass(5_000);
+      expect([servers.dials, servers.session.isAtLastResort]).toEqual([[first, second], false]);
+    });
+  });
+
+  test('is not one whose first address has another port, or has greeted as a proxy', () => {
+    const other = new Servers({ endpoints: ['proxy:2379', 'ada:6787'] });
+    expect(other.set('rejects', 'proxy:2379').write().result).toBe('wrong-cluster');
+    const same = connected({ endpoints: ['proxy:6787', 'ada:6787'] });
+    expect(same.set('rejects', 'proxy:6787').write().result).toBe('wrong-cluster');
+  });
+
   test('stays with them', () => {
     const servers = connected({ endpoints: ['ada'] }).set('dead', 'ada');
     expect([servers.write().result, servers.usedNodes]).toEqual(['timeout', ['ada']]);

@@ -2,6 +2,7 @@
  * Calls the cluster on behalf of one user of the dashboard. Each call carries that user's login, so the nodes check the
  * user's rights and name the user in their audit logs. These calls are rare, so each has a connection of its own.
  */
+import { endOfPrefix } from '#runtime/folders/folders.js';
 import { NodeObserver } from '#runtime/rpc/admin/observer.js';
 import { networkTransport, Relevo, type Transport } from '#services/client/index.js';
 import { withAnswerLimit } from './answer-limit.js';
@@ -54,12 +55,15 @@ export class ClusterClient {
     }
   }
 
-  /** Counts the keys with a prefix, and lists the first ones in base64. A stale read shows one replica's own data. */
-  async readReplicaKeys(via: Via, prefix: string) {
+  /**
+   * Counts the keys with a prefix, and lists the first ones in base64. Unless `from` is empty, it begins at that key.
+   * A stale read shows one replica's own data.
+   */
+  async readReplicaKeys(via: Via, prefix: string, from: Buffer) {
+    const end = Buffer.from(endOfPrefix(Buffer.from(prefix).toString('latin1')) ?? '\0', 'latin1');
+    const keys = from.length === 0 ? { prefix } : { key: from, end };
     const options = { consistency: 'stale', keysOnly: true, limit: REPLICA_KEYS_MAX } as const;
-    const { count, pairs } = await this.withClient(via, (relevo) =>
-      relevo.range({ prefix }, options),
-    );
+    const { count, pairs } = await this.withClient(via, (relevo) => relevo.range(keys, options));
     return {
       count,
       pairs: pairs.map(({ key, modRevision }) => ({

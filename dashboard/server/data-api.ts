@@ -28,7 +28,7 @@ const READ_METHODS: ReadonlySet<MethodName> = new Set([
   'RoleGet',
   'Alarm',
 ]);
-const WRITE_METHODS: ReadonlySet<MethodName> = new Set(['Txn']);
+const WRITE_METHODS: ReadonlySet<MethodName> = new Set(['Txn', 'Modify']);
 
 /** The methods and limits of the proxy's client port. Calls from the dashboard share them. */
 export interface ClientPort extends Pick<Exchange, 'limits' | 'bodyBytesMax'> {

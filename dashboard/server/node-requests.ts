@@ -100,7 +100,8 @@ export class NodeRequests {
   readKeys(request: IncomingMessage, query: URLSearchParams) {
     const node = Number(query.get('node') ?? NO_NODE);
     const via = node > 0 ? node : 'proxy';
-    return this.#createClient(request).readReplicaKeys(via, query.get('prefix') ?? '');
+    const from = Buffer.from(query.get('from') ?? '', 'base64');
+    return this.#createClient(request).readReplicaKeys(via, query.get('prefix') ?? '', from);
   }
 
   /** Reads the beginning of a node's file, or lists its files if `path` is empty. */

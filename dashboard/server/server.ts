@@ -6,7 +6,7 @@
  *   GET  /api/about              what this viewer may see and do, and the names of cluster, proxy and nodes
  *   GET  /api/state?after=CURSOR the state of the cluster, and what has happened since an earlier answer
  *   GET  /api/past               earlier states, recorded while a dashboard was open
- *   GET  /api/keys?prefix=&node= the first keys of one node, without values
+ *   GET  /api/keys?prefix=&node= a page of one node's keys, without values; `from=` is its first key in base64
  *   GET  /api/files/NODE[/PATH]  the files of a node's data directory, or one of them (null if it is gone)
  *   POST /api/action             carries out an action, given as JSON
  *   POST /api/traffic/ROUND      sends one round of the steady traffic, and counts its answers

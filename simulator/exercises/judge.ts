@@ -102,7 +102,7 @@ function runCheck(name: ExerciseName, check: Check, ask: Ask): CounterExample | 
       lesson: writeLesson({ ...check, steps }, recording.encode(name), observed),
     };
   };
-  const { scenario } = splitLesson(writeLesson(check, name, ''));
+  const { scenario } = splitLesson(name, writeLesson(check, name, ''));
   stage.run(parseScenario(name, scenario), { ruleOff: true, fast: false, observer: { stepDone } });
   return failure;
 }

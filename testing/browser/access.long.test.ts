@@ -88,7 +88,7 @@ needsChromium('the dashboard', () => {
       await page.route('**/api/state*', (route) => route.fulfill({ status: 503, body }));
       await page.reload();
       await page.getByText(body).waitFor();
-      await page.getByText('Its state is unknown').waitFor();
+      await page.getByText('the state of the nodes is unknown').waitFor();
       expect(await page.getByText('does not answer').count()).toBe(0);
       await watched.end(FAILED_REQUEST);
     });

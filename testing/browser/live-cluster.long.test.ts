@@ -327,9 +327,9 @@ needsChromium('the dashboard', () => {
       await page.getByText('3 of 3 healthy').waitFor();
       const isLost = async (): Promise<void> => {
         await page.getByText('The proxy does not answer.').waitFor();
-        await page.getByText(/The cluster has sent no update for [1-9][\d.]* s/).waitFor();
+        await page.getByText(/This page has had no update for [1-9][\d.]* s/).waitFor();
         await page.getByRole('heading', { name: 'disconnected' }).waitFor();
-        await watched.sees(leader, 'silent');
+        await watched.sees(leader, 'unknown');
         expect(await page.locator('.states tr.leader, .ring .node.leader').count()).toBe(0);
         for (const text of ['no violation seen', '3 of 3 healthy', '● live']) {
           expect(await page.getByText(text).count()).toBe(0);

@@ -21,6 +21,7 @@ import { RouterReports } from './router-reports.js';
 import { SafetyChecker } from './safety-checker.js';
 
 const LINES_KEPT = 1_000;
+const LASTING_PROBLEMS: ReadonlySet<string> = new Set(['failed', 'unreadable-entry']);
 
 /** What the proxy knows about the cluster, and how the dashboard reaches the nodes. */
 export interface ClusterAccess {
@@ -127,7 +128,7 @@ export class ClusterWatch {
       proxies: [proxyStatus(proxyName, view(), performance.now())],
       broken: this.#checker.broken,
       examined: this.#checker.examined,
-      faults: this.#describeFaults(),
+      faults: this.#describeFaults(nodeViews),
       ...(isOverEtcd && { overEtcd: true }),
     };
   }
@@ -208,7 +209,7 @@ export class ClusterWatch {
     return this.#options.supervisor?.processState(id) !== 'down';
   }
 
-  #describeFaults(): Phrase[] {
+  #describeFaults(nodeViews: ClusterView['nodes']): Phrase[] {
     const injected = this.#nodeWatches.flatMap(({ id, report, isSilent }) =>
       isSilent
         ? []
@@ -217,9 +218,12 @@ export class ClusterWatch {
     const paused = this.#nodeWatches
       .filter(({ id }) => this.#options.supervisor?.processState(id) === 'paused')
       .map(({ id }) => phrase('of-node', { node: id, Fact: phrase('process-paused') }));
-    const failedNodes = this.failedNodes().map(([id, reason]) =>
-      phrase('needs-restart', { node: id, detail: reason }),
-    );
+    // After a full disk, a node goes on by itself when there is room.
+    const needsRestart = (id: number): boolean =>
+      nodeViews.some(({ state }) => state?.nodeId === id && LASTING_PROBLEMS.has(state.problem));
+    const failedNodes = this.failedNodes()
+      .filter(([id]) => needsRestart(id))
+      .map(([id, reason]) => phrase('needs-restart', { node: id, detail: reason }));
     return [...injected, ...paused, ...failedNodes];
   }
 

@@ -7,6 +7,7 @@ import { endOfPrefix, type Bytes } from './bytes.js';
 import { rangeFields, toPair, type Fields, type KeyValue } from './etcd-json.js';
 import { watchFrom } from './etcd-watch.js';
 import {
+  addLease,
   COUNT_ONLY,
   intersectRanges,
   NO_LEASE,
@@ -39,6 +40,11 @@ interface TxnResponse {
   readonly succeeded?: true;
 }
 
+/** A write without its guard. Both methods take the guard in the field `compare`, and answer with `succeeded`. */
+type Change = readonly [path: 'kv/txn' | 'relevo/kv/modify', fields: object];
+
+const inTransaction = (operation: object): Change => ['kv/txn', { success: [operation] }];
+
 /** A revision, and some keys that it has changed. Its user is told only to those who may read such a key. */
 export interface ChangedKeys {
   readonly revision: number;
@@ -69,6 +75,9 @@ export interface Member {
 export interface Permission extends KeyRange {
   readonly type: 'READ' | 'WRITE' | 'READWRITE';
 }
+
+/** A write keeps the key's lease or deadline, removes it, or gives the key a new time to live. */
+export type Lifetime = 'keep' | 'remove' | { readonly ttlMs: number };
 
 export type Alarm = Fields<'memberID' | 'alarm'>;
 
@@ -213,25 +222,44 @@ export class Etcd implements KeyStore {
     }));
   }
 
-  /**
-   * Writes a key and keeps its lease. Resolves with the saved version, or with null if the key differs from `expected`
-   * (null for a new key).
-   */
-  async put(key: Bytes, value: Bytes, expected: Pair | null): Promise<Pair | null> {
-    const put = { key: btoa(key), value: btoa(value), ignore_lease: expected !== null };
-    const seenAt = expected?.modRevision ?? 0;
-    const revision = await this.#writeIfUnchanged(singleKey(key), 'EQUAL', seenAt, {
-      request_put: put,
-    });
+  /** Resolves with the saved version, or with null if the key differs from `expected` (null for a new key). */
+  async put(
+    key: Bytes,
+    value: Bytes,
+    expected: Pair | null,
+    lifetime: Lifetime = 'keep',
+  ): Promise<Pair | null> {
+    const fields = { key: btoa(key), value: btoa(value) };
+    const keepsLease = expected !== null && lifetime === 'keep';
+    const change: Change =
+      typeof lifetime === 'object'
+        ? ['relevo/kv/modify', { ...fields, ttl_ms: lifetime.ttlMs }]
+        : inTransaction({ request_put: { ...fields, ignore_lease: keepsLease } });
+    const revision = await this.#writeIfUnchanged(
+      singleKey(key),
+      'EQUAL',
+      expected?.modRevision ?? 0,
+      change,
+    );
     if (revision === null) return null;
 
-    const before = expected ?? { createRevision: revision, version: 0, lease: NO_LEASE };
-    return { ...before, key, value, modRevision: revision, version: before.version + 1 };
+    const { createRevision = revision, version = 0 } = expected ?? {};
+    const lease = keepsLease ? expected.lease : NO_LEASE;
+    const saved = {
+      key,
+      value,
+      createRevision,
+      modRevision: revision,
+      version: version + 1,
+      lease,
+    };
+    // The leader chooses the deadline. The write has succeeded, even if this read fails.
+    return typeof lifetime === 'object' ? addLease(this, saved).catch(() => saved) : saved;
   }
 
   /** Resolves with false if the key has changed since the user saw it. */
   async delete({ key, modRevision }: Pair): Promise<boolean> {
-    const change = { request_delete_range: rangeFields(singleKey(key)) };
+    const change = inTransaction({ request_delete_range: rangeFields(singleKey(key)) });
     return (await this.#writeIfUnchanged(singleKey(key), 'EQUAL', modRevision, change)) !== null;
   }
 
@@ -249,7 +277,7 @@ export class Etcd implements KeyStore {
   /** Resolves with false if a key with the prefix was written after `revision`. */
   async deletePrefix(prefix: Bytes, revision: number): Promise<boolean> {
     const range = { from: prefix, to: endOfPrefix(prefix) };
-    const change = { request_delete_range: rangeFields(range) };
+    const change = inTransaction({ request_delete_range: rangeFields(range) });
     return (await this.#writeIfUnchanged(range, 'LESS', revision + 1, change)) !== null;
   }
 
@@ -258,11 +286,11 @@ export class Etcd implements KeyStore {
     range: KeyRange,
     result: string,
     revision: number,
-    change: object,
+    [path, fields]: Change,
   ): Promise<number | null> {
     const compare = { ...rangeFields(range), target: 'MOD', result, mod_revision: revision };
-    const body = { compare: [compare], success: [change] };
-    const answer = await this.#api.json<TxnResponse>('v3/kv/txn', {
+    const body = { compare: [compare], ...fields };
+    const answer = await this.#api.json<TxnResponse>(`v3/${path}`, {
       body,
       changes: true,
       timeoutMs: CALL_TIMEOUT_MS,

@@ -2,12 +2,19 @@
  * Prepares a lesson in the worker. It runs the whole scenario once, at full speed, and notes where each step begins and
  * ends. The worker then replays the recorded script at the speed that the user chooses.
  */
-import { rulesOf } from '#simulator/mutants/rules.js';
+import { isRecording } from '#simulator/exercises/recording.js';
+import { RULES_OFF, rulesOf } from '#simulator/mutants/rules.js';
 import { Playground, type MessageInFlight, type Script } from '#simulator/playground/index.js';
-import { parseScenario, PlaygroundStage, type Step } from '#simulator/scenarios/index.js';
+import {
+  parseScenario,
+  PlaygroundStage,
+  ScenarioError,
+  type Step,
+} from '#simulator/scenarios/index.js';
 import { selectArrows } from './arrows.js';
 import type { LessonStep } from './messages.js';
 
+const RULE_EXAMPLES = 5;
 const FNV_OFFSET_BASIS = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
 
@@ -26,6 +33,7 @@ export function recordLesson(name: string, text: string, ruleOff: boolean): Reco
     stepBegins: () => actionsBeforeStep.push(stage.playground.moment.actions),
   };
   const scenario = parseScenario(name, text);
+  if (scenario.rule !== null) checkRule(name, text, scenario.rule.name);
   const run = stage.run(scenario, { ruleOff, fast: true, observer });
   const { script } = stage.playground;
   const calls = stage.playground.calls();
@@ -60,6 +68,22 @@ export function recordLesson(name: string, text: string, ruleOff: boolean): Reco
   });
   const eventsMs = stage.playground.feed().map(({ atMs }) => atMs);
   return { steps, script, eventsMs };
+}
+
+/** The parser does not know the names of the rules. */
+function checkRule(name: string, text: string, rule: string): void {
+  const known = RULES_OFF.map((each) => each.name);
+  if (isRecording(rule) || known.includes(rule)) return;
+  const line = text.split('\n').findIndex((each) => /^\s*rule\s/.test(each)) + 1;
+  const similar = known.filter((each) => each.startsWith(rule.slice(0, 3)));
+  const examples = (similar.length > 0 ? similar : known).slice(0, RULE_EXAMPLES).join(', ');
+  throw new ScenarioError(
+    `${name}.scenario`,
+    line,
+    1,
+    `a rule, such as ${examples}`,
+    JSON.stringify(rule),
+  );
 }
 
 const expectsViolation = ({ statements }: Step): boolean =>

@@ -18,7 +18,7 @@ test('without the proxy, an action says that its outcome is unknown', async () =
   await expect(source.applyAction({ type: 'heal' })).rejects.toThrow(
     'unknown whether this was done',
   );
-  await expect(source.keys(0, '')).rejects.toThrow('the proxy does not answer');
+  await expect(source.keys(0, '', '')).rejects.toThrow('the proxy does not answer');
 });
 
 test('a save without an answer is aborted, and says so', async () => {

@@ -1,6 +1,7 @@
 /** The `Source` for a running cluster. It uses the HTTP API of the proxy (dashboard/server/server.ts). */
 import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
 import type { Action } from '#simulator/playground/index.js';
+import type { Bytes } from '../data/bytes.js';
 import { Etcd } from '../data/etcd.js';
 import { t } from '../texts/translations.js';
 import { Refusal, type ProxyApi } from './proxy-api.js';
@@ -79,8 +80,8 @@ export class LiveSource implements Source {
     }
   }
 
-  async keys(node: number, prefix: string): Promise<ReplicaKeys> {
-    const query = new URLSearchParams({ prefix, node: String(node) }).toString();
+  async keys(node: number, prefix: string, from: Bytes): Promise<ReplicaKeys> {
+    const query = new URLSearchParams({ prefix, from: btoa(from), node: String(node) }).toString();
     // Time out, so that a frozen node does not delay the key lists of the other nodes.
     const signal = AbortSignal.timeout(NODE_TIMEOUT_MS);
     const { count, pairs } = await this.api.json<ReplicaKeys>(`keys?${query}`, { signal });

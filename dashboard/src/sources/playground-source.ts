@@ -4,7 +4,7 @@
  */
 import { batch } from '@preact/signals';
 import type { Action, ActionResult, Moment, Start } from '#simulator/playground/index.js';
-import { endOfPrefix, fromText } from '../data/bytes.js';
+import { endOfPrefix, fromText, type Bytes } from '../data/bytes.js';
 import type { KeyStore } from '../data/key-store.js';
 import { assetUrl, isStandalone } from '../state/assets.js';
 import { translate } from '../texts/translations.js';
@@ -97,9 +97,9 @@ export class PlaygroundSource implements Playable {
     return this.#request({ type: 'script' });
   }
 
-  keys(node: number, prefix: string): Promise<ReplicaKeys> {
-    const from = fromText(prefix);
-    const query = { from, to: endOfPrefix(from), limit: REPLICA_KEYS_MAX };
+  keys(node: number, prefix: string, from: Bytes): Promise<ReplicaKeys> {
+    const first = fromText(prefix);
+    const query = { from: from || first, to: endOfPrefix(first), limit: REPLICA_KEYS_MAX };
     return this.#request({ type: 'range', node, query });
   }
 

@@ -22,17 +22,20 @@ export function encodeRecording(frames: readonly Frame[], lines: readonly FeedLi
 
 /** Passes the whole recording to `events`. Throws an Error that explains what is wrong with the text. */
 export function openRecording(text: string, events: SourceEvents): Source {
-  if (text.length > BYTES_MAX) throw new Error('the recording is larger than 64 MiB');
-  const [header = '', ...rest] = text.split('\n').filter((line) => line !== '');
+  if (text.length > BYTES_MAX) throw new Error(t('the recording is larger than 64 MiB'));
+  const [header = '', ...rest] = text.split('\n');
   if (header.trim() !== JSON.stringify(HEADER)) {
-    throw new Error('this file is not a recording of this version of Relevo');
+    throw new Error(t('this file is not a recording of this version of Relevo'));
   }
   // Parse everything before the dashboard clears its current content.
-  const records = rest.map((line, index) => {
+  const records = rest.flatMap((line, index) => {
+    if (line.trim() === '') return [];
     const parsed = parseEntry(line);
-    if (parsed === null) throw new Error(`line ${index + 2} of the recording is damaged`);
-    return parsed;
+    if (parsed === null)
+      throw new Error(t('line {line} of the recording is damaged', { line: String(index + 2) }));
+    return [parsed];
   });
+  if (!records.some((each) => 'frame' in each)) throw new Error(t('the recording is empty'));
   events.restarted();
   events.lines(records.flatMap((each) => ('line' in each ? [each.line] : [])));
   for (const each of records) if ('frame' in each) events.frame(each.frame);
@@ -55,7 +58,8 @@ export function openRecording(text: string, events: SourceEvents): Source {
 function parseEntry(text: string): RecordingEntry | null {
   try {
     const line = JSON.parse(text) as Partial<{ frame: Frame; line: FeedLine }>;
-    const isFrame = typeof line.frame?.status.atMs === 'number';
+    const isFrame =
+      typeof line.frame?.status.atMs === 'number' && Array.isArray(line.frame.status.members);
     return isFrame || typeof line.line?.text === 'string' ? (line as RecordingEntry) : null;
   } catch {
     return null;

@@ -10,6 +10,7 @@ import type {
   Moment,
   Script,
 } from '#simulator/playground/index.js';
+import type { Bytes } from '../data/bytes.js';
 import type { KeyStore, Pair } from '../data/key-store.js';
 import type { LessonStep, NodeValues } from './messages.js';
 
@@ -36,9 +37,9 @@ export interface ActionAnswer {
   readonly succeeded?: boolean;
 }
 
-/** The first keys with a prefix, as one node has them. */
+/** One page of the keys with a prefix, as one node has them. */
 export interface ReplicaKeys {
-  /** The number of keys with the prefix. */
+  /** The number of keys with the prefix, from the beginning of the page on. */
   readonly count: number;
   readonly pairs: readonly Pick<Pair, 'key' | 'modRevision'>[];
 }
@@ -78,7 +79,8 @@ export interface Source {
   applyAction(action: Action): Promise<ActionAnswer>;
   /** The keys for the data browser. A recording has none. */
   readonly store: KeyStore | null;
-  keys(node: number, prefix: string): Promise<ReplicaKeys>;
+  /** Lists the keys from `from` on. If that is empty, it begins with the first key that has the prefix. */
+  keys(node: number, prefix: string, from: Bytes): Promise<ReplicaKeys>;
   files(node: number): Promise<readonly DataFile[]>;
   readFile(node: number, path: string): Promise<string>;
   close(): void;

@@ -2,7 +2,7 @@
  * Loads the assets that the dashboard needs only later: the worker and the lessons. Normally the proxy
  * serves them. In the single-file dashboard of `npm run playground` they are embedded in the HTML.
  */
-import { signal } from '@preact/signals';
+import { t } from '../texts/translations.js';
 
 /** True for the single-file dashboard, which has no server. */
 export const isStandalone = document.getElementById('files') !== null;
@@ -16,19 +16,10 @@ export function assetUrl(file: string): string {
   return URL.createObjectURL(new Blob([content], { type }));
 }
 
-/** Why the last file could not be loaded, or null after a success. */
-export const loadError = signal<string | null>(null);
-
-/** Returns the text of a file. On an error, returns null and sets `loadError`. */
-export async function loadAsset(file: string): Promise<string | null> {
+/** Resolves with the text of a file. Rejects with the reason for the user. */
+export async function loadAsset(file: string): Promise<string> {
   const response = await fetch(assetUrl(file)).catch(() => null);
-  if (response?.ok) {
-    loadError.value = null;
-    return response.text();
-  }
-  const reason = response ? `the proxy answered ${response.status}` : 'the proxy does not answer';
-  loadError.value =
-    `Cannot load this part of the dashboard: ${reason}. Check whether the proxy is running, and reload ` +
-    'the page.';
-  return null;
+  if (response === null) throw new Error(t('the proxy does not answer; try again when it is back'));
+  if (response.ok) return response.text();
+  throw new Error(t('the proxy answered {status}; reload the page', { status: response.status }));
 }

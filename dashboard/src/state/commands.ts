@@ -13,13 +13,14 @@ import { encodeRecording, openRecording } from '../sources/recording-source.js';
 import { NO_NODE, type ActionAnswer, type Source, type SourceEvents } from '../sources/source.js';
 import { t } from '../texts/translations.js';
 import { isStandalone } from './assets.js';
-import type { LessonSource } from './lessons.js';
+import { lessons, type LessonSource } from './lessons.js';
 import { compressLink } from './link.js';
 import { toPresent } from './playback-state.js';
 import { forkHere, goLive, currentPlayground, seek, setPlayback } from './playback.js';
 import {
   calls,
   cursor,
+  fileError,
   frame,
   isDisconnected,
   isOverEtcd,
@@ -68,7 +69,9 @@ const events: SourceEvents = {
     timelineVersion.value += 1;
   },
   error(text) {
-    sourceError.value = text;
+    if (text !== null && lesson.value?.steps.length === 0)
+      abandonLesson(lesson.value.definition, text);
+    else sourceError.value = text;
   },
   silence(ms) {
     silentMs.value = ms;
@@ -88,6 +91,14 @@ const events: SourceEvents = {
     playback.value = { ...playback.value, isPlaying: false };
   },
 };
+
+/** The worker could not run this lesson. A user's file leaves the list, as if it had not been understood. */
+function abandonLesson(definition: LessonSource, reason: string): void {
+  fileError.value = reason;
+  if (definition.link !== undefined)
+    lessons.value = lessons.value.filter((each) => each !== definition);
+  showLessons();
+}
 
 /** Plays one step of the lesson from its beginning. */
 export function playStep(stepIndex: number): void {

@@ -95,3 +95,15 @@ function withAcknowledgedEntries(report: NodeStatus, leader: NodeStatus): NodeSt
     log: leader.log.filter(({ index }) => index <= matchIndex),
   };
 }
+
+/** Whether some node can reach a majority of the voters. */
+export function hasMajority({ members, links }: ClusterStatus): boolean {
+  const voters = members.filter(({ status }) => status?.role !== 'learner');
+  const running = voters.filter(({ state }) => state === 'up').map(({ node }) => node);
+  const isCut = (one: number, other: number) =>
+    links.some(({ from, to, cut }) => cut && from === one && to === other);
+  return running.some((one) => {
+    const reached = running.filter((other) => !isCut(one, other) && !isCut(other, one));
+    return 2 * reached.length > voters.length;
+  });
+}

@@ -16,24 +16,37 @@ export function closeLesson({ definition }: OpenLesson): void {
 }
 
 /** Without a real cluster, the course ends at the list of lessons. So does the last lesson. */
-export function goForward({ definition, ruleOff, steps, stepIndex }: OpenLesson): void {
+export function goForward(open: OpenLesson): void {
+  if (stepForward(open)) return;
+  if (leadsToOwnCluster(open.definition)) void openDefaultSource();
+  else showLessons();
+}
+
+export function goBackward(open: OpenLesson): void {
+  if (!stepBackward(open)) showLessons();
+}
+
+/** Returns false at the end of the course, or of the last lesson. */
+export function stepForward({ definition, ruleOff, steps, stepIndex }: OpenLesson): boolean {
   // While the lesson loads, an impatient click would skip a step that nobody has seen.
-  if (steps.length === 0) return;
+  if (steps.length === 0) return true;
   const next = findNeighbour(definition, 1);
   if (stepIndex < lastStepIndex(definition)) playStep(stepIndex + 1);
   else if (ruleOff && playsTwice(definition)) startLesson(definition, false);
   else if (next !== undefined && definition.name !== COURSE.at(-1)) startLesson(next);
-  else if (leadsToOwnCluster(definition)) void openDefaultSource();
-  else showLessons();
+  else return false;
+  return true;
 }
 
-export function goBackward({ definition, ruleOff, stepIndex }: OpenLesson): void {
+/** Returns false at the first step of the first lesson. */
+export function stepBackward({ definition, ruleOff, stepIndex }: OpenLesson): boolean {
   const previous = findNeighbour(definition, -1);
   if (stepIndex > 0) playStep(stepIndex - 1);
   else if (!ruleOff && playsTwice(definition))
     startLesson(definition, true, lastStepIndex(definition));
   else if (previous !== undefined) startLesson(previous, false, lastStepIndex(previous));
-  else showLessons();
+  else return false;
+  return true;
 }
 
 const playsTwice = ({ rule }: LessonSource): boolean => rule?.thenOn === true;

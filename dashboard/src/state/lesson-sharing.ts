@@ -16,7 +16,7 @@ import {
   type LessonSource,
 } from './lessons.js';
 import { decodeText, encodeText } from './link.js';
-import { showToast } from './store.js';
+import { fileError } from './store.js';
 
 export async function openLessonFile(name: string, content: string): Promise<void> {
   const added = tryToAdd(name, content, await encodeText(content));
@@ -40,20 +40,22 @@ export async function openLessonAddress(parameters: URLSearchParams): Promise<vo
 }
 
 async function findLinked(link: string): Promise<LessonSource | undefined> {
-  await loadLessons();
+  // A user's lesson opens without the built-in ones.
+  const failure = await loadLessons().then(() => null, errorMessage);
   const known = findBuiltIn(link) ?? lessons.value.find((each) => each.link === link);
   if (known !== undefined) return known;
   const content = await decodeText(link).catch(() => null);
   if (content !== null) return tryToAdd('lesson', content, link);
-  showToast(t('this link contains no lesson'));
+  fileError.value = failure ?? t('this link contains no lesson');
   return undefined;
 }
 
 function tryToAdd(name: string, content: string, link: string): LessonSource | undefined {
   try {
+    fileError.value = null;
     return addLesson(name, content, link);
   } catch (error) {
-    showToast(errorMessage(error));
+    fileError.value = errorMessage(error);
     return undefined;
   }
 }

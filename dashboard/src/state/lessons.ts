@@ -41,14 +41,16 @@ export function loadLessons(): Promise<void> {
 }
 
 async function load(): Promise<void> {
-  const text = await loadAsset(LESSONS_FILE);
-  if (text === null) loading = null;
-  else lessons.value = [...(JSON.parse(text) as LessonSource[]), ...lessons.value];
+  const text = await loadAsset(LESSONS_FILE).catch((error: unknown) => {
+    loading = null;
+    throw error;
+  });
+  lessons.value = [...(JSON.parse(text) as LessonSource[]), ...lessons.value];
 }
 
 /** Adds a lesson from a file. Throws an Error that explains what is wrong with it. */
 export function addLesson(name: string, file: string, link: string): LessonSource {
-  const { scenario, texts } = splitLesson(file);
+  const { scenario, texts } = splitLesson(name, file);
   const { title, about, steps } =
     texts === null ? { title: name, about: '', steps: new Map() } : parseTexts(name, texts);
   const userTexts = { title, about, steps: Object.fromEntries(steps) as LessonTexts['steps'] };

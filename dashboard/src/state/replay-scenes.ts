@@ -13,7 +13,7 @@ import type {
   NodeStatus,
 } from '#proto/generated/relevo/v1/status.js';
 import { NO_NODE } from '../sources/source.js';
-import { currentReports, findLeader, isSimulated } from './consistent-view.js';
+import { currentReports, findLeader, hasMajority, isSimulated } from './consistent-view.js';
 import { failedAtMs, HEALTH_LAG_MS } from './elections.js';
 import { findLeadership, type Timeline } from './timeline.js';
 
@@ -24,7 +24,7 @@ export type Step = Readonly<
   | { kind: 'held'; requests: number }
   | { kind: 'no-majority' }
   | { kind: 'asked' | 'undecided'; candidates: readonly number[]; term: number }
-  | { kind: 'resumed'; node: number; requests: number }
+  | { kind: 'resumed'; node: number; requests: number; failover: Failover }
 >;
 
 export interface Scene {
@@ -84,18 +84,6 @@ function servingLeader(status: ClusterStatus) {
   const leadership = findLeadership({ status });
   const isAgreed = leadership.leader !== NO_NODE && leadership.leader === status.proxies[0]?.leader;
   return isAgreed ? leadership : undefined;
-}
-
-/** Whether some node can reach a majority of the voters. */
-function hasMajority({ members, links }: ClusterStatus): boolean {
-  const voters = members.filter(({ status }) => status?.role !== 'learner');
-  const running = voters.filter(({ state }) => state === 'up').map(({ node }) => node);
-  const isCut = (one: number, other: number) =>
-    links.some(({ from, to, cut }) => cut && from === one && to === other);
-  return running.some((one) => {
-    const reached = running.filter((other) => !isCut(one, other) && !isCut(other, one));
-    return 2 * reached.length > voters.length;
-  });
 }
 
 const findMember = ({ members }: ClusterStatus, node: number): MemberStatus | undefined =>
@@ -232,7 +220,7 @@ class SceneBuilder {
         : member,
     );
     this.#add(
-      { kind: 'resumed', node: failover.to, requests: this.#queued },
+      { kind: 'resumed', node: failover.to, requests: this.#queued, failover },
       { ...after, members },
     );
   }

@@ -48,9 +48,11 @@ export function watchUrl(): void {
 
     takeToken(parameters.get('token'));
     const key = parseKeyAddress(location.hash);
-    const needsSource = lesson.value !== null || (key !== null && live.value === null);
+    const isPlayground = parameters.has('s');
+    const needsSource =
+      isPlayground || lesson.value !== null || (key !== null && live.value === null);
     followAddress(() => {
-      if (lessonAddress.value !== '') view.value = 'cluster';
+      if (isPlayground || lessonAddress.value !== '') view.value = 'cluster';
       leaveLesson();
       if (key !== null) view.value = 'data';
       if (key !== null || keyAddress.value !== '') showKey(key);

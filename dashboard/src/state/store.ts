@@ -49,6 +49,8 @@ export const speed = computed(() => playback.value.speed);
 export const sourceError = signal<string | null>(null);
 /** For how many ms the running cluster has been silent, or null while it sends data. */
 export const silentMs = signal<number | null>(null);
+/** Why a file or a link could not be opened. It stays until the user closes it, or opens another one. */
+export const fileError = signal<string | null>(null);
 export const toast = signal<string | null>(null);
 export const view = signal<View>('cluster');
 export const selectedNode = signal<number>(NO_NODE);

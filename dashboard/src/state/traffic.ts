@@ -15,6 +15,8 @@ const REQUESTS_PER_WRITE = 3;
  * A running cluster gets a whole round of requests each time (server/traffic.ts). The playground runs in slow motion.
  */
 const INTERVAL_MS = { live: 1_000, playground: 800 };
+/** If a round gets no answer, none of its requests has one. */
+const REQUESTS_PER_ROUND = 100;
 /** A browser opens six connections to a host. The others must stay free for the status and the user's actions. */
 const OPEN_REQUESTS_MAX = 3;
 
@@ -24,7 +26,7 @@ export const trafficCounts = signal({ answered: 0, failed: 0 });
 async function sendRound({ api }: LiveSource, round: number): Promise<void> {
   const added = await api
     .json<typeof trafficCounts.value>(`traffic/${round}`, { body: {} })
-    .catch(() => ({ answered: 0, failed: 1 }));
+    .catch(() => ({ answered: 0, failed: REQUESTS_PER_ROUND }));
   const { answered, failed } = trafficCounts.value;
   trafficCounts.value = { answered: answered + added.answered, failed: failed + added.failed };
 }

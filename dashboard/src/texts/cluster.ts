@@ -127,9 +127,26 @@ export const CLUSTER_TEXTS = {
     't{term} significa mandato {term}. Cada elección abre un mandato nuevo.',
     't{term} signifie mandat {term}. Chaque élection ouvre un nouveau mandat.',
   ],
-  'The first node with {majority} of {all} votes will lead.': [
-    'Será líder el primer nodo que logre {majority} de {all} votos.',
-    'Le premier nœud à obtenir {majority} voix sur {all} sera leader.',
+  'A node needs {majority} of {all} votes to become the leader.': [
+    'Un nodo necesita {majority} de {all} votos para ser líder.',
+    'Un nœud a besoin de {majority} voix sur {all} pour devenir leader.',
+  ],
+  'No node can reach {majority} of {all} nodes. Restore a link to end the outage.': [
+    'Ningún nodo alcanza a {majority} de {all} nodos. Restablezca un enlace para recuperar el servicio.',
+    'Aucun nœud ne peut joindre {majority} nœuds sur {all}. Rétablissez un lien pour mettre fin à la panne.',
+  ],
+  'A leader needs {majority} of {all} nodes, but the proxy hears only {up}. Check the others, and their links.':
+    [
+      'Un líder necesita {majority} de {all} nodos, pero el proxy solo oye a {up}. Revise los demás y sus enlaces.',
+      'Un leader a besoin de {majority} nœuds sur {all}, mais le proxy n’en entend que {up}. Vérifiez les autres et leurs liens.',
+    ],
+  'Requests that could not wait so long had failed. Writes now go to {name}.': [
+    'Las peticiones que no podían esperar tanto fallaron. Las escrituras van ahora a {name}.',
+    'Les requêtes qui ne pouvaient pas attendre autant ont échoué. Les écritures vont maintenant à {name}.',
+  ],
+  'This traffic needs the proxy, like a client of etcd.': [
+    'Este tráfico necesita el proxy, como un cliente de etcd.',
+    'Ce trafic a besoin du proxy, comme un client d’etcd.',
   ],
   'The proxy holds requests for a while: {count} waiting.': [
     'El proxy retiene las peticiones un tiempo: {count} en espera.',
@@ -243,10 +260,15 @@ export const CLUSTER_TEXTS = {
     'no se hizo, porque el proxy no responde',
     'action impossible, car le proxy ne répond pas',
   ],
-  'The cluster has sent no update for {time}. Its state is unknown.': [
-    'El clúster no envía novedades desde hace {time}. Su estado es desconocido.',
-    'Le cluster n’a rien envoyé depuis {time}. Son état est inconnu.',
+  'This page has had no update for {time}, so the state of the nodes is unknown.': [
+    'Esta página no recibe novedades desde hace {time}, así que se desconoce el estado de los nodos.',
+    'Cette page n’a rien reçu depuis {time} : l’état des nœuds est donc inconnu.',
   ],
+  'Relevo’s library and command go on at the nodes, if they can reach them. This page and clients of etcd need a proxy.':
+    [
+      'La biblioteca y el comando de Relevo siguen con los nodos, si pueden alcanzarlos. Esta página y los clientes de etcd necesitan un proxy.',
+      'La bibliothèque et la commande de Relevo continuent avec les nœuds, si elles peuvent les joindre. Cette page et les clients d’etcd ont besoin d’un proxy.',
+    ],
   disconnected: ['sin conexión', 'déconnecté'],
   'checks: {count}': ['comprobaciones: {count}', 'vérifications : {count}'],
   'no node answers': ['ningún nodo responde', 'aucun nœud ne répond'],

@@ -33,6 +33,37 @@ export const DATA_TEXTS = {
     'Alguien ha cambiado esta clave desde que empezó.',
     'Quelqu’un a changé cette clé entre-temps.',
   ],
+  'The key now has your value, so your save has probably worked.': [
+    'La clave ya tiene su valor, así que probablemente se guardó.',
+    'La clé a maintenant votre valeur : l’enregistrement a sans doute réussi.',
+  ],
+  'This key has changed, perhaps by your own save that got no answer.': [
+    'Esta clave ha cambiado, quizá por su propia escritura, que quedó sin respuesta.',
+    'Cette clé a changé, peut-être par votre propre enregistrement, resté sans réponse.',
+  ],
+  'This name has escapes. Type two backslashes to get one. The key will be named:': [
+    'Este nombre tiene secuencias de escape. Escriba dos barras inversas para obtener una. La clave se llamará:',
+    'Ce nom contient des échappements. Tapez deux barres obliques inverses pour en obtenir une. La clé s’appellera :',
+  ],
+  'This text has mixed line ends, or a CR alone. Only hex keeps them.': [
+    'Este texto mezcla finales de línea, o tiene un CR suelto. Solo hex los conserva.',
+    'Ce texte mélange les fins de ligne, ou contient un CR isolé. Seul le format hex les conserve.',
+  ],
+  'change all to {name}': ['cambiar todos a {name}', 'tout convertir en {name}'],
+  'time to live': ['tiempo de vida', 'durée de vie'],
+  'keeps its time limit': ['conserva su caducidad', 'garde son échéance'],
+  'never expires': ['no caduca', 'n’expire jamais'],
+  seconds: ['segundos', 'secondes'],
+  'expected a number from 0.001 to 9 billion': [
+    'se espera un número entre 0,001 y 9000 millones',
+    'il faut un nombre entre 0,001 et 9 milliards',
+  ],
+  'Its current value:': ['Su valor actual:', 'Sa valeur actuelle :'],
+  'Old data, read at {time}:': [
+    'Datos antiguos, leídos a las {time}:',
+    'Données anciennes, lues à {time} :',
+  ],
+  'find the next difference': ['buscar la siguiente diferencia', 'chercher la différence suivante'],
   'save my value anyway': ['guardar mi valor de todos modos', 'enregistrer quand même ma valeur'],
   'The file is too large for a value.': [
     'El archivo es demasiado grande para un valor.',
@@ -286,10 +317,10 @@ export const DATA_TEXTS = {
     'Este panel necesita un código de acceso',
     'Ce tableau de bord demande un jeton',
   ],
-  'Enter the value of DASHBOARD_TOKEN. Ask the operator of the cluster, or look in the file .env on the host of the proxy. If a command has printed an address with #token=, open that instead.':
+  'Paste the address with #token= that npm start has printed. For another cluster, enter the value of DASHBOARD_TOKEN: ask its operator, or look in the file .env on the host of the proxy.':
     [
-      'Escriba el valor de DASHBOARD_TOKEN. Pídalo a quien administra el clúster, o búsquelo en el archivo .env de la máquina del proxy. Si un comando mostró una dirección con #token=, basta con abrirla.',
-      'Saisissez la valeur de DASHBOARD_TOKEN. Demandez-la à la personne qui gère le cluster, ou cherchez-la dans le fichier .env de la machine du proxy. Si une commande a affiché une adresse avec #token=, il suffit de l’ouvrir.',
+      'Pegue la dirección con #token= que mostró npm start. Para otro clúster, escriba el valor de DASHBOARD_TOKEN: pídalo a quien lo administra, o búsquelo en el archivo .env de la máquina del proxy.',
+      'Collez l’adresse avec #token= que npm start a affichée. Pour un autre cluster, saisissez la valeur de DASHBOARD_TOKEN : demandez-la à la personne qui le gère, ou cherchez-la dans le fichier .env de la machine du proxy.',
     ],
   Token: ['Código de acceso', 'Jeton'],
   'The proxy does not accept this token.': [

@@ -266,6 +266,28 @@ export const LESSON_TEXTS = {
     'Al cambiar un plazo empieza un nuevo simulador.',
     'Changer un délai lance un nouveau simulateur.',
   ],
+  'This view has no shortcuts.': [
+    'Esta vista no tiene atajos.',
+    'Cette vue n’a pas de raccourcis.',
+  ],
+  'This cannot be opened:': ['No se puede abrir:', 'Ouverture impossible :'],
+  'the recording is larger than 64 MiB': [
+    'la grabación ocupa más de 64 MiB',
+    'l’enregistrement dépasse 64 Mio',
+  ],
+  'this file is not a recording of this version of Relevo': [
+    'este archivo no es una grabación de esta versión de Relevo',
+    'ce fichier n’est pas un enregistrement de cette version de Relevo',
+  ],
+  'line {line} of the recording is damaged': [
+    'la línea {line} de la grabación está dañada',
+    'la ligne {line} de l’enregistrement est endommagée',
+  ],
+  'the recording is empty': ['la grabación está vacía', 'l’enregistrement est vide'],
+  'the proxy answered {status}; reload the page': [
+    'el proxy ha respondido con HTTP {status}; recargue la página',
+    'le proxy a répondu par HTTP {status} ; rechargez la page',
+  ],
   delay: ['retardo', 'latence'],
   jitter: ['variación', 'gigue'],
   loss: ['pérdida', 'perte'],

@@ -15,7 +15,7 @@ Its process ends.
 `;
 
 test('a lesson in one file has its scenario and its texts', () => {
-  const { scenario, texts } = splitLesson(FILE);
+  const { scenario, texts } = splitLesson('mine', FILE);
   const [step] = parseScenario('mine', scenario).steps;
   expect(step).toMatchObject({ id: 'killed', line: 6 });
   expect(step?.statements.map(({ text }) => text)).toEqual(['until leader', 'kill leader']);
@@ -26,13 +26,40 @@ test('a lesson in one file has its scenario and its texts', () => {
   });
 });
 
-test('an error names the line of the file', () => {
-  const { scenario } = splitLesson(FILE.replace('kill leader', 'kil leader'));
-  expect(() => parseScenario('mine', scenario)).toThrow(/^mine\.scenario:11:/);
+function parseLesson(file: string): void {
+  const { scenario, texts } = splitLesson('mine', file);
+  if (texts !== null) parseTexts('mine', texts);
+  parseScenario('mine', scenario);
+}
+
+test.each([
+  ['kill leader', 'kil leader', '11:5'],
+  ['cluster ada', 'clustr ada', '4:5'],
+  ['# The leader fails', '#The leader fails', '1:1'],
+  ['    cluster', '  cluster', '4:1'],
+  ['    cluster', 'cluster', '4:1'],
+  ['    kill', '   kill', '11:1'],
+  ['## killed:', '##killed:', '6:1'],
+  ['> The others', '> on: The others', '8:1'],
+  ['    until leader\n    kill leader   # SIGKILL', '', '6:1'],
+])('if %j is written as %j, the error names %s', (right, wrong, place) => {
+  expect(() => parseLesson(FILE.replace(right, wrong))).toThrow(
+    new RegExp(`^mine[.a-z]*:${place}:`),
+  );
+});
+
+test('blank lines may come before the title', () => {
+  expect(() => parseLesson(`\n\n${FILE}`)).not.toThrow();
+  expect(() => parseLesson(`\n${FILE.replace('kill leader', 'kil leader')}`)).toThrow(':12:5:');
+});
+
+test('a mistake in a scenario without texts names its line too', () => {
+  expect(() => parseLesson('# A comment\nclustr ada\nstep one\n  wait 1s')).toThrow(':2:1:');
+  expect(() => parseLesson('# A comment\ncluster ada\nstpe one\n  wait 1s')).toThrow(':3:1:');
 });
 
 test('a scenario without texts is a lesson too', () => {
   const path = new URL('../leader-off.scenario', import.meta.url);
   const text = readFileSync(path, 'utf8');
-  expect(splitLesson(text)).toEqual({ scenario: text, texts: null });
+  expect(splitLesson('mine', text)).toEqual({ scenario: text, texts: null });
 });

@@ -14,28 +14,46 @@
  *         until leader
  *         kill leader
  */
+import { ScenarioError } from './scenario-error.js';
+
 export interface LessonFile {
   readonly scenario: string;
   /** This is null if the file is a plain scenario without texts. */
   readonly texts: string | null;
 }
 
-const STATEMENT = /^(?: {4}|\t)(.*)$/;
+const STATEMENT = /^(?: {4}| {0,3}\t)/;
 const STEP = /^## ([a-z][a-z0-9-]*):/;
+/** Such a line is neither a statement nor clearly a text. As a text, a statement would silently not run. */
+const WRONG_INDENT = /^(?: {1,3}\S|cluster ada\b)/;
 
 /**
- * Splits a lesson that a user has opened in the dashboard into its scenario and its texts. Both parts keep the line
- * numbers of the file, so that an error names the right line.
+ * Splits a lesson that a user has opened in the dashboard into its scenario and its texts. Both parts keep the lines
+ * and columns of the file, so that an error names the right place. Throws a ScenarioError for a wrong indent.
  */
-export function splitLesson(file: string): LessonFile {
-  if (!file.startsWith('# ') || !/^(?: {4}|\t)\s*cluster\b/m.test(file)) {
-    return { scenario: file, texts: null };
-  }
+export function splitLesson(name: string, file: string): LessonFile {
+  if (isPlainScenario(file)) return { scenario: file, texts: null };
   const lines = file.split(/\r?\n/);
+  const wrong = lines.findIndex((line) => WRONG_INDENT.test(line));
+  if (wrong >= 0) {
+    const expected = 'four spaces before a statement, or none before a text';
+    throw new ScenarioError(name, wrong + 1, 1, expected, JSON.stringify(lines[wrong]));
+  }
+
   const scenario = lines.map((line) => {
     const step = STEP.exec(line)?.[1];
-    return step === undefined ? (STATEMENT.exec(line)?.[1] ?? '') : `step ${step}`;
+    if (step !== undefined) return `step ${step}`;
+    return STATEMENT.test(line) ? line : '';
   });
   const texts = lines.map((line) => (STATEMENT.test(line) ? '' : line));
   return { scenario: scenario.join('\n'), texts: texts.join('\n') };
+}
+
+/** No single mistake may change the answer, because the wrong parser would blame a correct line. */
+function isPlainScenario(file: string): boolean {
+  const hasHeadings = /^## [a-z][a-z0-9-]*:/m.test(file);
+  const hasSteps = /^\s*step [a-z0-9-]+\s*(?:#.*)?$/m.test(file);
+  const beginsLines = /^cluster\b/m.test(file);
+  if (hasSteps) return beginsLines || !hasHeadings;
+  return beginsLines && !hasHeadings;
 }

@@ -109,7 +109,7 @@ describe('an error has its line, its column and what was expected', () => {
     ['step one', 1, 1, '"cluster" before the first step'],
     ['cluster ada\nstep One', 2, 6, "a step's id"],
     [`${HEAD} wait 1s\nstep one`, 4, 6, 'an id that no other step has'],
-    ['cluster ada\nstep one\n\nstep two\n wait 1s', 3, 1, 'a statement of the step'],
+    ['cluster ada\nstep one\n\nstep two\n wait 1s', 2, 1, 'a statement of the step'],
     ['cluster ada', 1, 1, 'at least one "step"'],
     ['', 1, 1, '"cluster" and its nodes'],
     [`${HEAD}  explode ada`, 3, 3, 'a statement (set, get, '],

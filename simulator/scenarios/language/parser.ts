@@ -141,7 +141,7 @@ function finishScenario(
   }
   const empty = steps.find(({ statements }) => statements.length === 0);
   if (empty !== undefined) {
-    throw new ScenarioError(file, empty.line + 1, 1, 'a statement of the step', 'nothing');
+    throw new ScenarioError(file, empty.line, 1, 'a statement of the step', 'nothing');
   }
   checkPictures(file, steps, cluster.names.length);
   return { name, cluster, settings, rule, steps };

@@ -35,15 +35,21 @@ type MutableTexts = { -readonly [Field in keyof StepTexts]: StepTexts[Field] };
 /** Throws a ScenarioProblem for missing or invalid parts. Joins the lines of a paragraph. */
 export function parseTexts(file: string, text: string): ScenarioTexts {
   const lines = text.split(/\r?\n/);
-  const title = /^# (\S.*)$/.exec(lines[0] ?? '')?.[1];
-  if (title === undefined) throw createError(file, 1, 'a title: "# Title"', lines[0]);
+  const first = Math.max(
+    0,
+    lines.findIndex((line) => line.trim() !== ''),
+  );
+  const title = /^# (\S.*)$/.exec(lines[first] ?? '')?.[1];
+  if (title === undefined) throw createError(file, first + 1, 'a title: "# Title"', lines[first]);
   const about: MutableTexts = { title, happens: '', proves: '' };
   const steps = new Map<string, MutableTexts>();
+  const proofLines = new Map<StepTexts, number>();
   let section = about;
   for (const [i, line] of lines.entries()) {
-    if (i === 0) continue;
+    if (i <= first) continue;
     if (!line.startsWith('#')) {
       const isProof = line.startsWith('> ');
+      if (isProof && !proofLines.has(section)) proofLines.set(section, i + 1);
       const part = isProof ? 'proves' : 'happens';
       section[part] = `${section[part]} ${isProof ? line.slice(2) : line}`.trim();
       continue;
@@ -62,14 +68,15 @@ export function parseTexts(file: string, text: string): ScenarioTexts {
     if (off === undefined || on === undefined) {
       throw createError(
         file,
-        lines.length,
+        proofLines.get(step) ?? lines.length,
         `"> off: ..." and then "> on: ..." in step ${id}`,
         proves,
       );
     }
     steps.set(id, { ...step, proves: on, provesRuleOff: off });
   }
-  if (about.happens === '') throw createError(file, 2, 'what the scenario is about', lines[1]);
+  if (about.happens === '')
+    throw createError(file, first + 2, 'what the scenario is about', lines[first + 1]);
   return { title, about: about.happens, steps };
 }
 

@@ -188,7 +188,8 @@ describe('a dashboard of a deployment', () => {
     const { status, text } = await ask(cluster, '/api/action', JSON_TYPE, write);
     expect(status).toBe(403);
     expect(text).toContain('CONTROL=true');
-    expect((await ask(cluster, '/api/traffic/1', JSON_TYPE, '{}')).status).toBe(403);
+    for (const path of ['/api/traffic/1', '/api/v3/kv/txn', '/api/v3/relevo/kv/modify'])
+      expect((await ask(cluster, path, JSON_TYPE, '{}')).status).toBe(403);
 
     const page = await ask(cluster, '/');
     expect(page.headers['content-security-policy']).toContain("default-src 'none'");

@@ -28,7 +28,7 @@ describe.each(EXERCISE_NAMES)('the exercise %s', (name) => {
     expect(mistake).not.toBeNull();
     expect(failure).not.toBeNull();
     expect(failure?.observed).not.toContain('Violated property');
-    const { scenario, texts } = splitLesson(failure?.lesson ?? '');
+    const { scenario, texts } = splitLesson('lesson', failure?.lesson ?? '');
     expect(parseTexts(name, texts ?? '').steps.size).toBe(failure?.descriptions.length);
     const play = (resolve: typeof rulesOf) => {
       const stage = new PlaygroundStage({ resolve, sha256: () => '' });

@@ -4,7 +4,15 @@
  */
 import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
 import { findLeader } from '../../state/consistent-view.js';
-import { cursor, frame, isDetailed, isOverEtcd, isPresenting, scene } from '../../state/store.js';
+import {
+  cursor,
+  frame,
+  isDetailed,
+  isOverEtcd,
+  isPresenting,
+  scene,
+  sourceError,
+} from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { Actions, ClusterActions } from './actions.js';
 import { Feed, NewestEvents } from './feed.js';
@@ -18,7 +26,9 @@ import { Headline, ReplayNarration, Narration } from './narration.js';
 
 export function ClusterView() {
   const status = frame.value?.status;
-  if (status === undefined) return <p class="empty">{t('loading …')}</p>;
+  // Without a status, a banner tells of an error.
+  if (status === undefined)
+    return sourceError.value === null && <p class="empty">{t('loading …')}</p>;
   return (
     <div class={`cluster ${isDetailed.value ? 'detailed' : ''}`}>
       <section class="picture" aria-label={t('the cluster')}>

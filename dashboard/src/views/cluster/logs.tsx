@@ -4,7 +4,7 @@
  * Internal entries are folded away. The details show them as narrow cells, and the leader's indexes too.
  */
 import type { LogCell, MemberStatus } from '#proto/generated/relevo/v1/status.js';
-import { findLeader } from '../../state/consistent-view.js';
+import { findLeader, isSimulated } from '../../state/consistent-view.js';
 import { hidesLiveValues, typedPairs } from '../../state/data.js';
 import { cellsIn, selectColumns, type Column } from '../../state/log-columns.js';
 import { createLabeller } from '../../state/log-labels.js';
@@ -113,7 +113,7 @@ export function Logs() {
                     toLabel={toLabel}
                   />
                 ))}
-                {columns.length === 0 && <td class="missing">{t('none')}</td>}
+                {columns.length === 0 && <NoEntries member={member} />}
                 {isDetailed.value && (
                   <>
                     <td class="peer">{peer?.matchIndex ?? '–'}</td>
@@ -132,6 +132,14 @@ export function Logs() {
       )}
     </div>
   );
+}
+
+function NoEntries({ member }: { member: MemberStatus }) {
+  const status = frame.value?.status;
+  const isKnown =
+    (member.state === 'up' && member.status !== undefined) ||
+    (status !== undefined && isSimulated(status));
+  return isKnown ? <td class="missing">{t('none')}</td> : <td class="unknown">{t('unknown')}</td>;
 }
 
 export function Cell({

@@ -7,11 +7,14 @@ import type { MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import { describeFailure, type CallStatus } from '#simulator/playground/index.js';
 import { fromText } from '../../data/bytes.js';
 import { NO_LEASE, singleKey } from '../../data/key-store.js';
-import { NO_NODE } from '../../sources/source.js';
+import { NO_NODE, type Source } from '../../sources/source.js';
 import { applyAction } from '../../state/commands.js';
 import { live, typedPairs } from '../../state/data.js';
 import {
   calls,
+  cursor,
+  isDisconnected,
+  source,
   showToast,
   isDetailed,
   isTrafficOn,
@@ -26,12 +29,16 @@ import { tellAnswer, type Sentence } from './sentences.js';
 export function KeyForm({ member }: { member: MemberStatus | undefined }) {
   const [key, setKey] = useState('x');
   const [value, setValue] = useState('1');
-  const [answer, setAnswer] = useState<Sentence | null>(null);
+  const [told, setTold] = useState<{ by: Source | null; sentence: Sentence | null } | null>(null);
+  const by = source.value;
+  const setAnswer = (sentence: Sentence | null): void => setTold({ by, sentence });
+  const answer = told?.by === by && cursor.value === null ? told.sentence : null;
   const [directNode, setDirectNode] = useState(NO_NODE);
   const via = member?.node === directNode ? directNode : 'proxy';
   // The playground answers later, in its list of calls.
   const call = calls.value.findLast(
-    ({ action }) => !action.key.startsWith(TRAFFIC_PREFIX) || action.key === key,
+    ({ action, sentMs }) =>
+      sentMs <= shownMs() && (!action.key.startsWith(TRAFFIC_PREFIX) || action.key === key),
   );
   const shown = answer ?? (call && describeOutcome(call));
   const lastRequestNumber = useRef(0);
@@ -101,10 +108,11 @@ async function reportRemovedTimeLimit(key: string, revision: number): Promise<vo
   if (lease !== NO_LEASE) showToast(t('{key} had a time limit, and now never expires', { key }));
 }
 
+const shownMs = (): number => cursor.value ?? Infinity;
 const waiting = (): Sentence => ({ tone: '', text: t('waiting …') });
 
 function describeOutcome(call: CallStatus): Sentence {
-  if (call.outcome === 'pending') return waiting();
+  if (call.outcome === 'pending' || (call.doneMs ?? 0) > shownMs()) return waiting();
   const failure = describeFailure(call);
   if (failure !== null) return { tone: 'bad', text: translate(failure) };
   const { action, value, succeeded, servedBy } = call;
@@ -131,6 +139,9 @@ export function TrafficSwitch() {
         <span class={counts.failed === 0 ? 'good' : 'bad'}>
           {t('{answered} answered, {failed} failed', counts)}
         </span>
+      )}
+      {isTrafficOn.value && isDisconnected.value && (
+        <small>{t('This traffic needs the proxy, like a client of etcd.')}</small>
       )}
     </div>
   );

@@ -1,5 +1,5 @@
 import type { ClusterStatus, Failover } from '#proto/generated/relevo/v1/status.js';
-import { summariseHealth, tellAnswer, narrate } from './sentences.js';
+import { summariseHealth, tellAnswer, narrate, tellStep } from './sentences.js';
 
 const NAMES = ['ada', 'bob', 'cy'];
 const FAILOVER: Failover = {
@@ -29,7 +29,7 @@ function cluster(
     status: role === 'down' ? undefined : { node: index + 1, role, term, leader },
   }));
   const proxies = [{ lastFailover, lastHold: { requests: 1, agoMs: 1_000 }, queued: 0 }];
-  return { atMs: 200_000, members, proxies, health } as unknown as ClusterStatus;
+  return { atMs: 200_000, members, proxies, health, links: [] } as unknown as ClusterStatus;
 }
 
 const narration = (status: ClusterStatus): string =>
@@ -72,6 +72,32 @@ test('an outage counts the nodes that run, and tells what ends it', () => {
   });
   expect(summariseHealth(status)).toMatchObject({ severity: 'bad', summary: '1 of 3 running' });
   expect(narration(status)).toContain('Bring 1 back to end the outage.');
+});
+
+test('without a leader, the narration promises no election that cannot happen', () => {
+  const status = cluster(['follower', 'follower', 'candidate']);
+  const links = [
+    [1, 2],
+    [1, 3],
+    [2, 3],
+  ].map(([from, to]) => ({ from, to, cut: true }));
+  expect(narration({ ...status, links } as ClusterStatus)).toContain('Restore a link');
+  expect(narration({ ...status, links: links.slice(1) } as ClusterStatus)).toContain(
+    'needs 2 of 3 votes',
+  );
+});
+
+test('nodes that are only silent may still run', () => {
+  const status = cluster(['down', 'down', 'down']);
+  const members = status.members.map((each) => ({ ...each, state: 'silent' }));
+  expect(narration({ ...status, members })).toContain('the proxy hears only 0');
+});
+
+test('the replay of an outage does not say that the held requests went on', () => {
+  const tell = (failover: Failover): string =>
+    tellStep({ kind: 'resumed', node: 2, requests: 300, failover }, String).text;
+  expect(tell(FAILOVER)).toContain('went on');
+  expect(tell(OUTAGE)).toMatch(/^Requests that could not wait so long had failed/);
 });
 
 test('after an outage, the narration tells of failed requests', () => {

@@ -6,7 +6,7 @@ import type { ClusterStatus, Failover } from '#proto/generated/relevo/v1/status.
 import type { ActionAnswer, CallStatus } from '../../sources/source.js';
 import { counted, language, t, type Text } from '../../texts/translations.js';
 import { formatMs } from '../formats.js';
-import { findLeader, isSimulated } from '../../state/consistent-view.js';
+import { findLeader, hasMajority, isSimulated } from '../../state/consistent-view.js';
 import { findCurrentHold, HEALTH_LAG_MS } from '../../state/elections.js';
 import type { Step } from '../../state/replay-scenes.js';
 
@@ -80,8 +80,9 @@ export function narrate(status: ClusterStatus, nameOf: (node: number) => string)
   const leader = findLeader(status)?.status;
 
   if (up < sizes.majority || leader === undefined) {
-    const counts = { ...sizes, missing: sizes.majority - up };
-    if (up < sizes.majority)
+    const mayRun = voters.filter(({ state }) => state !== 'down' && state !== 'paused').length;
+    const counts = { ...sizes, up, missing: sizes.majority - up };
+    if (mayRun < sizes.majority)
       say(
         'bad',
         t(
@@ -89,7 +90,20 @@ export function narrate(status: ClusterStatus, nameOf: (node: number) => string)
           counts,
         ),
       );
-    else say('warning', t('The first node with {majority} of {all} votes will lead.', sizes));
+    else if (up < sizes.majority)
+      say(
+        'bad',
+        t(
+          'A leader needs {majority} of {all} nodes, but the proxy hears only {up}. Check the others, and their links.',
+          counts,
+        ),
+      );
+    else if (!hasMajority(status))
+      say(
+        'bad',
+        t('No node can reach {majority} of {all} nodes. Restore a link to end the outage.', sizes),
+      );
+    else say('warning', t('A node needs {majority} of {all} votes to become the leader.', sizes));
     say('', t('The proxy holds requests for a while: {count} waiting.', { count: queued }));
     return narration;
   }
@@ -157,6 +171,11 @@ export function tellStep(step: Step, nameOf: (node: number) => string): Sentence
     case 'won':
       return say('good', t('A majority voted for {name}, and it became the leader.', { name }));
     case 'resumed':
+      if (step.failover.electionMs > OUTAGE_MS)
+        return say(
+          'warning',
+          t('Requests that could not wait so long had failed. Writes now go to {name}.', { name }),
+        );
       return step.requests > 0
         ? say('good', t('The held requests went on. Writes now go to {name}.', { name }))
         : say('good', t('Writes now go to {name}.', { name }));

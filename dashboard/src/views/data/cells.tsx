@@ -6,10 +6,11 @@ import { deadlineOf, isDeadline, secondsUntil } from '#core/api/reserved.js';
 import type { Etcd } from '../../data/etcd.js';
 import { readValue, type KeyStore, type Pair } from '../../data/key-store.js';
 import { formatShortValue } from '../../data/value-format.js';
-import { frames } from '../../state/store.js';
+import { frames, isDisconnected } from '../../state/store.js';
+import { NO_REFRESH, useReading } from '../../state/reading.js';
 import { t } from '../../texts/translations.js';
 import { formatSeconds } from '../formats.js';
-import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
+import { ShownBriefly, Unknown } from './shown.js';
 
 /** The pause between the requests of one row. */
 export const ROW_REFRESH_MS = 2_000;
@@ -28,11 +29,19 @@ export function ShortValue({ store, pair, ifEmpty = t('empty') }: ShortValueProp
     const value = pair.value || (await readValue(store, pair.key));
     return value === null ? null : formatShortValue(value);
   };
-  const { value: text, error } = usePolled(read, [pair.key, pair.modRevision], NO_REFRESH);
-  if (error !== null || text === null) return <i class="note">{t('unknown')}</i>;
-  if (text === undefined) return <i class="note">…</i>;
-  if (text === '') return <i class="note">{ifEmpty}</i>;
-  return <bdi class="short-value mono">{text}</bdi>;
+  const text = useReading({ subject: [pair.key, pair.modRevision], everyMs: NO_REFRESH }, read);
+  return (
+    <ShownBriefly reading={text}>
+      {(value) => {
+        if (value === null) return <Unknown />;
+        return value === '' ? (
+          <i class="note">{ifEmpty}</i>
+        ) : (
+          <bdi class="short-value mono">{value}</bdi>
+        );
+      }}
+    </ShownBriefly>
+  );
 }
 
 /** `lease` is the field of a pair. A key's own deadline needs no request. */
@@ -42,14 +51,15 @@ export function TimeLeft({ etcd, lease }: { etcd: Etcd; lease: string }) {
     hasDeadline
       ? secondsUntil(deadlineOf(BigInt(lease)), clusterTimeMs())
       : (await etcd.lease(lease)).ttl;
-  const { value: seconds, error } = usePolled(
-    read,
-    [lease],
-    hasDeadline ? COUNTDOWN_MS : ROW_REFRESH_MS,
+  const everyMs = hasDeadline ? COUNTDOWN_MS : ROW_REFRESH_MS;
+  const left = useReading({ subject: [lease], everyMs }, read);
+  // Without the proxy, its clock stands still.
+  if (isDisconnected.value) return <Unknown />;
+  return (
+    <ShownBriefly reading={left}>
+      {(seconds) => (seconds < 0 ? t('ended') : formatSeconds(seconds))}
+    </ShownBriefly>
   );
-  if (error !== null) return t('unknown');
-  if (seconds === undefined) return '…';
-  return seconds < 0 ? t('ended') : formatSeconds(seconds);
 }
 
 /** Prefers the proxy's clock, because the browser's may be wrong. */

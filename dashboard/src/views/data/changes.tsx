@@ -1,5 +1,5 @@
 /** The tab with the recent changes of a prefix. It polls for new ones. */
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { formatKey, formatShortKey, parseKey, type Bytes } from '../../data/bytes.js';
 import { ACTIONS, undoCommand, type RevisionSummary } from '../../data/changes.js';
 import { isDenied, type Etcd, type Stamp } from '../../data/etcd.js';
@@ -11,23 +11,19 @@ import {
   type Replay,
 } from '../../data/replay.js';
 import { showKey } from '../../state/data.js';
+import { NO_REFRESH, useReading, type Attempt } from '../../state/reading.js';
 import { t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
-import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
 import { LoginGate } from './login.js';
+import { Shown } from './shown.js';
 import { readStamps, TimeAndUser } from './stamps.js';
 
 const TYPING_MS = 250;
-const POLL_MS = 1_000;
-const RETRY_MS = 3_000;
+const ONCE = { subject: [], everyMs: NO_REFRESH };
 
 export function Changes({ etcd }: { etcd: Etcd }) {
   // Errors are ignored here, because the list meets them too, and shows them.
-  const { value: prefixes } = usePolled(
-    () => etcd.readablePrefixes().catch(() => []),
-    [etcd],
-    NO_REFRESH,
-  );
+  const { value: prefixes } = useReading(ONCE, () => etcd.readablePrefixes().catch(() => []));
   const [typed, setInput] = useState<string | null>(null);
   const input = typed ?? formatKey(prefixes?.[0] ?? '');
   return (
@@ -41,49 +37,61 @@ export function Changes({ etcd }: { etcd: Etcd }) {
           onInput={(event) => setInput(event.currentTarget.value)}
         />
       </div>
-      {prefixes && <ChangeList key={input} etcd={etcd} prefix={parseKey(input)} />}
+      {prefixes ? (
+        <ChangeList etcd={etcd} prefix={parseKey(input)} />
+      ) : (
+        <p class="empty">{t('loading …')}</p>
+      )}
     </section>
   );
 }
 
 function ChangeList({ etcd, prefix }: { etcd: Etcd; prefix: Bytes }) {
-  const { replay, error } = useReplay(etcd, prefix);
-  // This asks for the time and user of each row once.
-  const { value: rows = [] } = usePolled<readonly (RevisionSummary & Stamp)[]>(
-    async (known = []) => {
-      const newest = [...(replay?.summaries ?? [])].reverse();
-      const missing = newest.filter(
-        ({ revision }) => !known.some((row) => row.revision === revision),
-      );
-      const stamps = [...known, ...(await readStamps(missing))];
-      return newest.map((each) => ({
-        ...stamps.find(({ revision }) => revision === each.revision),
-        ...each,
-      }));
-    },
-    [replay],
-    NO_REFRESH,
+  const changes = useReading<PolledChanges>({ subject: [prefix] }, (attempt) =>
+    readChanges(etcd, prefix, attempt),
   );
-  const compacted = replay?.compacted ?? 0;
+  const { error } = changes;
+  const summaries = changes.value?.replay.summaries ?? [];
+  // This asks for the time and user of each row once.
+  const { value: stamps = [] } = useReading<readonly Stamp[]>(
+    { subject: [prefix], extent: [changes.value?.replay], everyMs: NO_REFRESH },
+    async ({ last = [] }) => {
+      const known = last.filter((stamp) => findRevision(summaries, stamp.revision));
+      const missing = summaries.filter(({ revision }) => !findRevision(known, revision));
+      return [...known, ...(await readStamps(missing))];
+    },
+  );
+  if (isDenied(error) && prefix === '') return <ReadablePrefixes etcd={etcd} />;
   return (
-    <LoginGate error={isDenied(error) && prefix === '' ? null : error}>
-      {error === null && <p class="summary">{describeReach(replay)}</p>}
+    <LoginGate error={error}>
+      <Shown reading={changes}>
+        {({ replay }) => (
+          <>
+            <p class="summary">{describeReach(replay)}</p>
+            <div class="scroll">
+              {summaries.toReversed().map((row) => (
+                <Row
+                  key={row.revision}
+                  row={{ ...findRevision(stamps, row.revision), ...row }}
+                  command={row.revision > replay.compacted && undoCommand(row.revision, prefix)}
+                />
+              ))}
+            </div>
+          </>
+        )}
+      </Shown>
       {isDenied(error) && <ReadablePrefixes etcd={etcd} />}
-      <div class="scroll">
-        {rows.map((row) => (
-          <Row
-            key={row.revision}
-            row={row}
-            command={row.revision > compacted && undoCommand(row.revision, prefix)}
-          />
-        ))}
-      </div>
     </LoginGate>
   );
 }
 
+const findRevision = <Item extends Stamp>(
+  items: readonly Item[],
+  wanted: number,
+): Item | undefined => items.find(({ revision }) => revision === wanted);
+
 function ReadablePrefixes({ etcd }: { etcd: Etcd }) {
-  const { value: prefixes = [] } = usePolled(() => etcd.readablePrefixes(), [etcd], NO_REFRESH);
+  const { value: prefixes = [] } = useReading(ONCE, () => etcd.readablePrefixes());
   return (
     <p class="summary">
       {t('Enter a prefix that you may read.')}{' '}
@@ -92,8 +100,8 @@ function ReadablePrefixes({ etcd }: { etcd: Etcd }) {
   );
 }
 
-function describeReach(replay: Replay | null): string {
-  if (replay === null || needsWiderWindow(replay)) return t('searching …');
+function describeReach(replay: Replay): string {
+  if (needsWiderWindow(replay)) return t('searching …');
   const { from, compacted, summaries } = replay;
   if (summaries.length === REVISIONS_MAX) return t('For older changes, use relevo history.');
   const found = t('Changes from revision {revision} on: {count}.', {
@@ -103,42 +111,33 @@ function describeReach(replay: Replay | null): string {
   return compacted === 0 ? found : `${found} ${t('Older changes are compacted.')}`;
 }
 
-/** Polls the changes of the prefix while the tab is visible. */
-function useReplay(etcd: Etcd, prefix: Bytes) {
-  const [replay, setReplay] = useState<Replay | null>(null);
-  const [error, setError] = useState<Error | null>(null);
-  useEffect(() => {
-    const stop = new AbortController();
-    let known = NOTHING_READ;
-    let isRelevo: boolean | undefined;
-    const poll = async (): Promise<void> => {
-      if (document.hidden) return;
-      const { revision: newest } = await etcd.count(prefix);
-      isRelevo ??= (await readStamps([{ revision: newest, keys: [] }])).length > 0;
-      known = await pollChanges(known, {
-        watch: (from, signal) => etcd.watchPrefix(prefix, from, signal),
-        newest,
-        reportsProgress: isRelevo,
-        onWindow: setReplay,
-        signal: stop.signal,
-      });
-      setReplay(known);
-      setError(null);
-    };
-    const start = (): void => {
-      if (stop.signal.aborted) return;
-      poll().then(
-        () => setTimeout(start, POLL_MS),
-        (failure: unknown) => {
-          if (!stop.signal.aborted) setError(failure as Error);
-          setTimeout(start, RETRY_MS);
-        },
-      );
-    };
-    setTimeout(start, TYPING_MS);
-    return () => stop.abort();
-  }, [etcd, prefix]);
-  return { replay, error };
+interface PolledChanges {
+  readonly replay: Replay;
+  /** The result of the last whole poll, from which the next one continues. */
+  readonly known: typeof NOTHING_READ;
+  readonly isRelevo: boolean;
+}
+
+async function readChanges(
+  etcd: Etcd,
+  prefix: Bytes,
+  { last, signal, report }: Attempt<PolledChanges>,
+): Promise<PolledChanges> {
+  if (last === undefined) await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
+  signal.throwIfAborted();
+
+  const { revision: newest } = await etcd.count(prefix);
+  const isRelevo =
+    last?.isRelevo ?? (await readStamps([{ revision: newest, keys: [] }])).length > 0;
+  const known = last?.known ?? NOTHING_READ;
+  const replay = await pollChanges(known, {
+    watch: (from, stop) => etcd.watchPrefix(prefix, from, stop),
+    newest,
+    reportsProgress: isRelevo,
+    onWindow: (partial) => report({ replay: partial, known, isRelevo }),
+    signal,
+  });
+  return { replay, known: replay, isRelevo };
 }
 
 function Row({ row, command }: { row: RevisionSummary & Stamp; command: string | false }) {

@@ -2,43 +2,66 @@
  * The dialogs in which the user confirms the deletion of a key, or of all keys with a prefix. Nothing is deleted if one
  * of the keys was written after the dialog loaded it.
  */
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { formatShortKey, type Bytes } from '../../data/bytes.js';
 import type { Etcd } from '../../data/etcd.js';
-import type { Pair } from '../../data/key-store.js';
+import { readLatest, singleKey, type Pair } from '../../data/key-store.js';
+import { formatShortValue } from '../../data/value-format.js';
 import { writeCount } from '../../state/data.js';
+import { NO_REFRESH, useReading } from '../../state/reading.js';
 import { showToast } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
 import { Dialog } from '../widgets/dialog.js';
-import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
 import { ErrorNotice } from './login.js';
+import { Shown } from './shown.js';
 
 interface Props {
   readonly etcd: Etcd;
   readonly onClose: () => void;
 }
 
+/** After an attempt has failed, it shows the key as it is then. The next attempt deletes that version. */
 export function DeleteKey({ etcd, original, onClose }: Props & { original: Pair }) {
-  const { run, error, isRunning } = useDeletion(() => etcd.delete(original), 1, onClose);
+  const [writesBefore] = useState(writeCount.value);
+  const hasTried = writeCount.value !== writesBefore;
+  const reading = useReading({ subject: [writeCount.value], everyMs: NO_REFRESH }, async () => {
+    if (!hasTried) return original;
+    const query = { ...singleKey(original.key), limit: 1, withValues: true } as const;
+    return (await readLatest(etcd, query)).pairs[0] ?? null;
+  });
+  const pair = hasTried ? reading.value : original;
+  const { run, error, isRunning } = useDeletion(() => etcd.delete(pair ?? original), 1, onClose);
   return (
     <Confirmation
       name={original.key}
       count={1}
-      error={error}
-      onDelete={isRunning ? null : run}
+      error={pair === null ? null : error}
+      onDelete={pair && !isRunning ? run : null}
       onClose={onClose}
-    />
+    >
+      {hasTried && (
+        <Shown reading={reading}>
+          {(newest) =>
+            newest === null ? (
+              <p>{t('This key does not exist.')}</p>
+            ) : (
+              <p>
+                {t('Its current value:')} <bdi class="mono">{formatShortValue(newest.value)}</bdi>
+              </p>
+            )
+          }
+        </Shown>
+      )}
+    </Confirmation>
   );
 }
 
 export function DeleteFolder({ etcd, prefix, onClose }: Props & { prefix: Bytes }) {
-  const writes = writeCount.value;
   // The count is not polled, so that it cannot change just before the click. Each attempt to delete reloads it.
-  const keyCount = usePolled(
-    async () => ({ ...(await etcd.count(prefix)), writes }),
-    [writes],
-    NO_REFRESH,
+  const keyCount = useReading({ subject: [prefix, writeCount.value], everyMs: NO_REFRESH }, () =>
+    etcd.count(prefix),
   );
   const { count = null, revision = 0 } = keyCount.value ?? {};
   const { run, error, isRunning } = useDeletion(
@@ -46,13 +69,12 @@ export function DeleteFolder({ etcd, prefix, onClose }: Props & { prefix: Bytes 
     count ?? 0,
     onClose,
   );
-  const isReady = keyCount.value?.writes === writes && !isRunning;
   return (
     <Confirmation
       name={prefix}
       count={count}
       error={error ?? keyCount.error}
-      onDelete={isReady ? run : null}
+      onDelete={count !== null && !isRunning ? run : null}
       onClose={onClose}
     />
   );
@@ -88,9 +110,10 @@ interface ConfirmationProps {
   /** Null disables the button. */
   readonly onDelete: (() => void) | null;
   readonly onClose: () => void;
+  readonly children?: ComponentChildren;
 }
 
-function Confirmation({ name, count, error, onDelete, onClose }: ConfirmationProps) {
+function Confirmation({ name, count, error, onDelete, onClose, children }: ConfirmationProps) {
   const keys = count === null ? '…' : formatKeyCount(count);
   return (
     <Dialog title={t('Delete {keys}?', { keys })} onClose={onClose}>
@@ -98,6 +121,7 @@ function Confirmation({ name, count, error, onDelete, onClose }: ConfirmationPro
         <bdi>{formatShortKey(name)}</bdi>
       </p>
       <ErrorNotice error={error} />
+      {children}
       <p class="buttons">
         <button type="button" onClick={onClose}>
           {t('cancel')}

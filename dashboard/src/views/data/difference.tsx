@@ -2,9 +2,10 @@
 import type { Bytes } from '../../data/bytes.js';
 import { compareValues, type Line } from '../../data/difference.js';
 import { formatShortValue } from '../../data/value-format.js';
+import { NO_REFRESH, useReading } from '../../state/reading.js';
 import { t } from '../../texts/translations.js';
 import { formatBytes } from '../formats.js';
-import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
+import { ShownBriefly, Unknown } from './shown.js';
 
 const LINE_TAGS = { removed: 'del', added: 'ins', context: 'div' } as const;
 
@@ -18,22 +19,18 @@ interface Props {
 }
 
 export function ValueChange({ readBefore, readAfter }: Props) {
-  const { value: content, error } = usePolled(
-    async () => {
-      const [before = null, after] = await Promise.all([readBefore?.(), readAfter()]);
-      if (after === null) return <i class="note">{t('unknown')}</i>;
-      return before === null ? (
-        <Beginning value={after} />
-      ) : (
-        <Comparison before={before} after={after} />
-      );
-    },
-    [readBefore, readAfter],
-    NO_REFRESH,
-  );
+  const change = useReading({ subject: [readBefore, readAfter], everyMs: NO_REFRESH }, async () => {
+    const [before = null, after] = await Promise.all([readBefore?.(), readAfter()]);
+    if (after === null) return <Unknown />;
+    return before === null ? (
+      <Beginning value={after} />
+    ) : (
+      <Comparison before={before} after={after} />
+    );
+  });
   return (
     <div class="value-change">
-      {content ?? <i class="note">{error === null ? '…' : t('unknown')}</i>}
+      <ShownBriefly reading={change}>{(content) => content}</ShownBriefly>
     </div>
   );
 }

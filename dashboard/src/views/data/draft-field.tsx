@@ -1,6 +1,7 @@
 /** The editor's field for a value. The user types text or hexadecimal digits, or chooses a file. */
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import { fromArray, fromText, parseHex, toHex, toText, type Bytes } from '../../data/bytes.js';
+import { detectLineEnd, withLineEnd, type LineEnd } from '../../data/line-ends.js';
 import { detectFormats, indentJson, isJson } from '../../data/value-format.js';
 import type { Draft } from '../../state/unsaved-edits.js';
 import { t } from '../../texts/translations.js';
@@ -12,21 +13,26 @@ const FILE_BYTES_MAX = 4 * 1024 * 1024;
 /** Browsers take seconds for each key press in a larger text field. */
 const FIELD_BYTES_MAX = 128 * 1024;
 
-/** Values with carriage returns are edited as hex, because a text field would turn them into line feeds. */
-const isEditableText = (value: Bytes): boolean =>
-  detectFormats(value)[0] !== 'hex' && !value.includes('\r');
+const LINE_END_NAMES = [
+  ['\n', 'LF'],
+  ['\r\n', 'CRLF'],
+] as const;
+
+const isText = (value: Bytes): boolean => detectFormats(value)[0] !== 'hex';
+const isEditableText = (value: Bytes): boolean => isText(value) && detectLineEnd(value) !== null;
 
 export function toDraft(value: Bytes, format = isEditableText(value) ? 'text' : 'hex'): Draft {
-  if (value.length > FIELD_BYTES_MAX) return { format: 'too-large', text: value };
+  const lineEnd = detectLineEnd(value) ?? '\n';
+  if (value.length > FIELD_BYTES_MAX) return { format: 'too-large', text: value, lineEnd };
   return format === 'text'
-    ? { format, text: toText(value) ?? '' }
-    : { format: 'hex', text: toHex(value) };
+    ? { format, text: withLineEnd(toText(value) ?? '', '\n'), lineEnd }
+    : { format: 'hex', text: toHex(value), lineEnd };
 }
 
 /** Returns null if the draft is not valid hexadecimal. */
-export function toBytes({ format, text }: Draft): Bytes | null {
+export function toBytes({ format, text, lineEnd }: Draft): Bytes | null {
   if (format === 'too-large') return text;
-  return format === 'hex' ? parseHex(text) : fromText(text);
+  return format === 'hex' ? parseHex(text) : fromText(withLineEnd(text, lineEnd));
 }
 
 interface Props {
@@ -46,6 +52,23 @@ export function DraftField({ draft, value, caret, isChanged, onChange, onError }
     textarea.current?.focus();
     textarea.current?.setSelectionRange(caret, caret);
   }, []);
+
+  // The field has not changed the line ends of inserted text yet. The browser inserts it, so that undo works.
+  const insertedLineEnd = useRef<LineEnd | null>(null);
+  const beforeInsert = (event: Event, inserted: string): void => {
+    if (draft.format !== 'text' || textarea.current === null || !/[\r\n]/.test(inserted)) return;
+    const { value: text, selectionStart, selectionEnd } = textarea.current;
+    const kept = [text.slice(0, selectionStart), text.slice(selectionEnd)];
+    const result = kept.map((part) => withLineEnd(part, draft.lineEnd)).join(inserted);
+    insertedLineEnd.current = detectLineEnd(result);
+    if (insertedLineEnd.current !== null) return;
+    event.preventDefault();
+    onChange(toDraft(fromText(result)));
+  };
+  const onInput = (text: string): void => {
+    onChange({ ...draft, text, lineEnd: insertedLineEnd.current ?? draft.lineEnd });
+    insertedLineEnd.current = null;
+  };
 
   const looksLikeJson = draft.format === 'text' && /^\s*[[{]/.test(draft.text);
   const isValidJson = useMemo(() => looksLikeJson && isJson(draft.text), [draft]);
@@ -79,6 +102,7 @@ export function DraftField({ draft, value, caret, isChanged, onChange, onError }
         </span>
         <span class="note grows" role="status">
           {value === null ? t('expected pairs of hexadecimal digits') : formatBytes(value.length)}
+          {draft.format === 'text' && draft.lineEnd === '\r\n' && ' · CRLF'}
           {looksLikeJson && ` · ${isValidJson ? t('valid JSON') : t('not valid JSON')}`}
         </span>
         {isValidJson && (
@@ -103,6 +127,9 @@ export function DraftField({ draft, value, caret, isChanged, onChange, onError }
           />
         </label>
       </div>
+      {draft.format === 'hex' && value !== null && (
+        <MixedLineEnds value={value} onChange={onChange} />
+      )}
       {draft.format === 'too-large' ? (
         <p class="empty">
           {t('This value is too large to edit here. You can replace it by a file.')}
@@ -114,9 +141,33 @@ export function DraftField({ draft, value, caret, isChanged, onChange, onError }
           spellcheck={false}
           autocapitalize="off"
           value={draft.text}
-          onInput={(event) => onChange({ ...draft, text: event.currentTarget.value })}
+          onPaste={(event) => beforeInsert(event, event.clipboardData?.getData('text/plain') ?? '')}
+          onBeforeInput={(event) => {
+            if (event.data?.includes('\r') === true) beforeInsert(event, event.data);
+          }}
+          onInput={(event) => onInput(event.currentTarget.value)}
         />
       )}
     </>
+  );
+}
+
+/** Says why a text is shown as hex, and offers a way back. */
+function MixedLineEnds({ value, onChange }: { value: Bytes; onChange: Props['onChange'] }) {
+  if (detectLineEnd(value) !== null || !isText(value)) return null;
+  return (
+    <p class="notice" role="status">
+      {t('This text has mixed line ends, or a CR alone. Only hex keeps them.')}
+      {LINE_END_NAMES.map(([lineEnd, name]) => (
+        <button
+          key={name}
+          type="button"
+          class="text"
+          onClick={() => onChange(toDraft(withLineEnd(value, lineEnd)))}
+        >
+          {t('change all to {name}', { name })}
+        </button>
+      ))}
+    </p>
   );
 }

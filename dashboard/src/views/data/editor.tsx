@@ -5,21 +5,27 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import {
+  escapeInvisible,
   formatKey,
   formatShortKey,
+  fromText,
   parseKey,
   TITLE_KEY_BYTES,
+  toText,
   type Bytes,
 } from '../../data/bytes.js';
 import type { Etcd } from '../../data/etcd.js';
 import type { Pair } from '../../data/key-store.js';
+import { Refusal } from '../../sources/proxy-api.js';
 import { newKeyPrefix, writeCount, showKey } from '../../state/data.js';
 import { showToast } from '../../state/store.js';
 import { NEW_KEY, setUnsavedEdit, unsavedEdits } from '../../state/unsaved-edits.js';
 import { t } from '../../texts/translations.js';
 import { DraftField, toBytes, toDraft } from './draft-field.js';
-import { LifetimeWarning } from './lifetime.js';
+import { KEEP, LifetimeField, LifetimeWarning, toLifetime } from './lifetime.js';
 import { ErrorNotice } from './login.js';
+
+const OWN_SAVE_TEXT = 'This key has changed, perhaps by your own save that got no answer.';
 
 type Target =
   | { readonly kind: 'new'; readonly proposedPrefix: Bytes }
@@ -44,6 +50,8 @@ export function Editor({ etcd, target, onClose }: Props) {
   const [isSaving, setIsSaving] = useState(false);
   const edit = useEdit(target, isSaving);
   const { key, value } = edit;
+  const current = target.kind === 'new' ? null : target.current;
+  const lifetime = toLifetime(edit.lifetime, current);
 
   const close = (): void => {
     setUnsavedEdit(edit.id, null);
@@ -65,24 +73,26 @@ export function Editor({ etcd, target, onClose }: Props) {
 
   /** Writes if the key is still `expected`. With null, the key must not exist. */
   const save = async (expected: Pair | null): Promise<void> => {
-    if (value === null) return;
+    if (value === null || lifetime === null) return;
     setIsSaving(true);
     setError(null);
 
     try {
-      const saved = await etcd.put(key, value, expected);
+      const saved = await etcd.put(key, value, expected, lifetime);
       if (saved !== null) onSaved(saved);
+      else if (edit.isInDoubt) setError(t(OWN_SAVE_TEXT));
       else if (target.kind === 'new') setError(t('Not saved: this key exists already.'));
       else setError(t('Not saved: the key was changed meanwhile.'));
     } catch (failure) {
       setError(failure);
+      if (!(failure instanceof Refusal)) edit.setDoubt({ key, original: edit.original });
     }
 
     setIsSaving(false);
     writeCount.value += 1;
   };
 
-  const canSave = key !== '' && value !== null && !isSaving;
+  const canSave = key !== '' && value !== null && lifetime !== null && !isSaving;
   // While saving, the new revision may come from this very write, so it is not a conflict.
   const hasConflict =
     target.kind === 'existing' &&
@@ -113,6 +123,7 @@ export function Editor({ etcd, target, onClose }: Props) {
           <bdi>{formatShortKey(key, TITLE_KEY_BYTES)}</bdi>
         </h2>
       )}
+      {target.kind === 'new' && <RealName typedKey={edit.typedKey} />}
       <DraftField
         draft={edit.draft}
         value={value}
@@ -121,11 +132,10 @@ export function Editor({ etcd, target, onClose }: Props) {
         onChange={edit.setDraft}
         onError={setError}
       />
+      <LifetimeField choice={edit.lifetime} current={current} onChange={edit.setLifetime} />
       {hasConflict && (
         <p class="notice warning" role="alert">
-          {target.current === null
-            ? t('This key has expired or was deleted since you began.')
-            : t('Somebody has changed this key since you began.')}
+          {describeConflict(current, value, edit.isInDoubt)}
           <button
             type="button"
             class="text"
@@ -136,7 +146,7 @@ export function Editor({ etcd, target, onClose }: Props) {
           </button>
         </p>
       )}
-      {target.kind === 'existing' && (
+      {target.kind === 'existing' && lifetime === 'keep' && (
         <LifetimeWarning etcd={etcd} earlier={[target.original]} current={target.current} />
       )}
       {hasConflict && target.otherWrites}
@@ -153,6 +163,33 @@ export function Editor({ etcd, target, onClose }: Props) {
   );
 }
 
+function describeConflict(current: Pair | null, value: Bytes | null, isInDoubt: boolean): string {
+  if (current === null) return t('This key has expired or was deleted since you began.');
+  if (!isInDoubt) return t('Somebody has changed this key since you began.');
+  return t(
+    current.value === value
+      ? 'The key now has your value, so your save has probably worked.'
+      : OWN_SAVE_TEXT,
+  );
+}
+
+/** Shows nothing for a name without escapes. */
+function RealName({ typedKey }: { typedKey: string }) {
+  const key = parseKey(typedKey);
+  if (key === fromText(typedKey)) return null;
+  const text = toText(key);
+  return (
+    <p class="notice real-name" role="status">
+      <span>
+        {t('This name has escapes. Type two backslashes to get one. The key will be named:')}{' '}
+        <bdi class="mono">
+          {text === null || /[\t\n]/.test(text) ? formatKey(key) : escapeInvisible(text)}
+        </bdi>
+      </span>
+    </p>
+  );
+}
+
 /** Holds what the user has typed. A copy is in `unsavedEdits`, so that the user can leave the editor and come back. */
 function useEdit(target: Target, isSaving: boolean) {
   const original = target.kind === 'new' ? null : target.original;
@@ -163,22 +200,32 @@ function useEdit(target: Target, isSaving: boolean) {
   const resumed = unsavedEdits.peek().get(id);
   const [typedKey, setTypedKey] = useState(() => resumed?.typedKey ?? formatKey(initialKey));
   const [draft, setDraft] = useState(() => resumed?.draft ?? toDraft(initialValue));
+  const [lifetime, setLifetime] = useState(resumed?.lifetime ?? KEEP);
+  const [doubt, setDoubt] = useState(resumed?.doubt);
 
   const key = original?.key ?? parseKey(typedKey);
   const value = useMemo(() => toBytes(draft), [draft]);
   const isValueChanged = value !== initialValue;
-  const isChanged = isValueChanged || key !== initialKey;
+  const isChanged = isValueChanged || key !== initialKey || lifetime.kind !== 'keep';
+  const isInDoubt = doubt?.key === key && doubt.original === original;
 
   // During a save, even a return to the original value is a change.
   useLayoutEffect(
-    () => setUnsavedEdit(id, isChanged || isSaving ? { original, typedKey, draft } : null),
-    [typedKey, draft, original],
+    () =>
+      setUnsavedEdit(
+        id,
+        isChanged || isSaving ? { original, typedKey, draft, lifetime, doubt } : null,
+      ),
+    [typedKey, draft, lifetime, doubt, original],
   );
 
   /** Whether the user has typed since this render, for example while a save was on its way. */
   const hasNewerInput = (): boolean => {
     const newest = unsavedEdits.peek().get(id);
-    return newest !== undefined && (newest.draft !== draft || newest.typedKey !== typedKey);
+    return (
+      newest !== undefined &&
+      (newest.draft !== draft || newest.typedKey !== typedKey || newest.lifetime !== lifetime)
+    );
   };
 
   return {
@@ -188,6 +235,10 @@ function useEdit(target: Target, isSaving: boolean) {
     setTypedKey,
     draft,
     setDraft,
+    lifetime,
+    setLifetime,
+    isInDoubt,
+    setDoubt,
     caret: resumed?.caret,
     key,
     value,

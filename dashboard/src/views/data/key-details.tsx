@@ -14,17 +14,17 @@ import {
   type KeyStore,
   type Pair,
 } from '../../data/key-store.js';
-import { writeCount, live, showKey, writer } from '../../state/data.js';
+import { live, showKey, writer } from '../../state/data.js';
+import { NO_REFRESH, useReading } from '../../state/reading.js';
 import { unsavedEdits } from '../../state/unsaved-edits.js';
 import { language, t } from '../../texts/translations.js';
-import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
 import { Icon } from '../widgets/icon.js';
 import { DeleteKey } from './deletion.js';
 import { Editor } from './editor.js';
 import { deadlineOf, isDeadline } from '#core/api/reserved.js';
 import { LeaseTime } from './lists.js';
 import { isLock, LockQueue } from './locks.js';
-import { ErrorNotice } from './login.js';
+import { Shown } from './shown.js';
 import { Value } from './value.js';
 import { Versions, VersionsAfter, type KeyState } from './versions.js';
 
@@ -35,12 +35,11 @@ interface Props {
 }
 
 export function KeyDetails({ store, name }: Props) {
-  const writes = writeCount.value;
-  const { value: polled, error } = usePolled<{ state: KeyState; writes: number }>(
-    async (previous) => ({ state: await readCurrent(store, name, previous?.state), writes }),
-    [store, writes],
+  const reading = useReading<KeyState>({ subject: [name] }, ({ last }) =>
+    readCurrent(store, name, last),
   );
-  const current = polled?.state;
+  const current = reading.value;
+  const isSuperseded = reading.state === 'superseded';
   const [chosen, setChosen] = useState<Version | null>(null);
 
   // The version on which the unsaved edit builds. It changes if the user types on during a save.
@@ -56,9 +55,9 @@ export function KeyDetails({ store, name }: Props) {
   const close = (): void => setForm(null);
   if (etcd !== null && form?.kind === 'edit') {
     const original = edited ?? form.original;
-    // Just after a save, the last poll still has the version before it. That is no conflict.
+    // Just after a save, the last poll still has the version before it. That is no conflict, and neither is no answer.
     const isPollBehind =
-      polled?.writes !== writes && (current?.revision ?? 0) < original.modRevision;
+      current === undefined || (isSuperseded && current.revision < original.modRevision);
     const newest = isPollBehind ? original : pair;
     const otherWrites = current && (
       <VersionsAfter store={store} name={name} current={current} revision={original.modRevision} />
@@ -86,7 +85,7 @@ export function KeyDetails({ store, name }: Props) {
         <h2 class="key-name">
           <bdi>{formatShortKey(name, TITLE_KEY_BYTES)}</bdi>
         </h2>
-        {etcd !== null && pair !== null && past === null && (
+        {etcd !== null && pair !== null && past === null && !isSuperseded && (
           <span class="buttons">
             <button type="button" onClick={() => setForm({ kind: 'edit', original: pair })}>
               {t('edit')}
@@ -97,34 +96,40 @@ export function KeyDetails({ store, name }: Props) {
           </span>
         )}
       </div>
-      <ErrorNotice error={error} />
-      {past !== null && (
-        <OldValue
-          key={past.modRevision}
-          store={store}
-          name={name}
-          version={past}
-          onClose={() => setChosen(null)}
-        />
-      )}
-      {past === null && pair === null && error === null && (
-        <p class="empty">
-          {current === undefined ? t('loading …') : t('This key does not exist.')}
-        </p>
-      )}
-      {past === null && pair !== null && (
-        <>
-          <Metadata pair={pair} etcd={live.value?.store} />
-          {live.value && isLock(pair) && <LockQueue etcd={live.value.store} pair={pair} />}
-          <Value name={name} value={pair.value} />
-        </>
-      )}
-      {current && (
-        <Versions store={store} name={name} current={current} chosen={past} onChoose={setChosen} />
-      )}
+      <Shown reading={reading}>
+        {(state) => (
+          <>
+            {past === null ? (
+              <NewestValue pair={pair} isSuperseded={isSuperseded} />
+            ) : (
+              <OldValue store={store} name={name} version={past} onClose={() => setChosen(null)} />
+            )}
+            <Versions
+              store={store}
+              name={name}
+              current={state}
+              chosen={past}
+              onChoose={setChosen}
+            />
+          </>
+        )}
+      </Shown>
       {etcd !== null && form?.kind === 'delete' && (
         <DeleteKey etcd={etcd} original={form.original} onClose={close} />
       )}
+    </>
+  );
+}
+
+/** After a write of this page, the value that was read before it is wrong, so it is not even shown as old. */
+function NewestValue({ pair, isSuperseded }: { pair: Pair | null; isSuperseded: boolean }) {
+  if (isSuperseded) return <p class="empty">{t('loading …')}</p>;
+  if (pair === null) return <p class="empty">{t('This key does not exist.')}</p>;
+  return (
+    <>
+      <Metadata pair={pair} etcd={live.value?.store} />
+      {live.value && isLock(pair) && <LockQueue etcd={live.value.store} pair={pair} />}
+      <Value name={pair.key} value={pair.value} />
     </>
   );
 }
@@ -178,7 +183,7 @@ function Metadata({ pair, etcd }: { pair: Pair; etcd: Etcd | undefined }) {
               : t('lease {id}', { id: pair.lease })}
           </dt>
           <dd>
-            <LeaseTime key={pair.lease} etcd={etcd} id={pair.lease} everyMs={1_000} />
+            <LeaseTime etcd={etcd} id={pair.lease} everyMs={1_000} />
           </dd>
         </div>
       )}
@@ -192,10 +197,8 @@ function OldValue({
   version,
   onClose,
 }: Props & { version: Version; onClose: () => void }) {
-  const { value, error } = usePolled(
-    () => readValue(store, name, version.seenAt),
-    [store],
-    NO_REFRESH,
+  const reading = useReading({ subject: [name, version.modRevision], everyMs: NO_REFRESH }, () =>
+    readValue(store, name, version.seenAt),
   );
   return (
     <>
@@ -205,12 +208,15 @@ function OldValue({
           {t('show the current value')}
         </button>
       </p>
-      <ErrorNotice error={error} />
-      {value === undefined || value === null ? (
-        <p class="empty">{value === null ? t('Older changes are compacted.') : t('loading …')}</p>
-      ) : (
-        <Value name={name} value={value} />
-      )}
+      <Shown reading={reading}>
+        {(value) =>
+          value === null ? (
+            <p class="empty">{t('Older changes are compacted.')}</p>
+          ) : (
+            <Value name={name} value={value} />
+          )
+        }
+      </Shown>
     </>
   );
 }

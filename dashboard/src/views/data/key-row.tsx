@@ -1,11 +1,12 @@
 /** The columns of the table of keys: the name, the value and the remaining time. */
 import { addLease, NO_LEASE, type KeyStore, type Pair } from '../../data/key-store.js';
 import { live, selectedKey, showKey, showsValues } from '../../state/data.js';
+import { NO_REFRESH, useReading } from '../../state/reading.js';
 import { t } from '../../texts/translations.js';
-import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
 import { Icon } from '../widgets/icon.js';
 import { ShortValue, TimeLeft } from './cells.js';
 import { CandidateCell, useIsLock } from './locks.js';
+import { ShownBriefly } from './shown.js';
 
 export type Style = Readonly<Record<string, number>>;
 
@@ -37,11 +38,11 @@ interface Props {
 
 export function KeyRow({ store, pair: listed, name, style = {} }: Props) {
   const etcd = live.value?.store;
-  const { value: pair = listed } = usePolled(
+  const withLease = useReading(
+    { subject: [listed.key, listed.modRevision], everyMs: NO_REFRESH },
     () => addLease(store, listed),
-    [listed.modRevision],
-    NO_REFRESH,
   );
+  const pair = withLease.value ?? listed;
   const isLock = useIsLock(pair);
   return (
     <div class="tree-row key" style={style}>
@@ -64,8 +65,12 @@ export function KeyRow({ store, pair: listed, name, style = {} }: Props) {
         )
       )}
       <span class="time-cell">
-        {pair.lease !== NO_LEASE &&
-          (etcd ? <TimeLeft etcd={etcd} lease={pair.lease} /> : <Icon name="clock" />)}
+        <ShownBriefly reading={withLease}>
+          {({ lease }) =>
+            lease !== NO_LEASE &&
+            (etcd ? <TimeLeft etcd={etcd} lease={lease} /> : <Icon name="clock" />)
+          }
+        </ShownBriefly>
       </span>
     </div>
   );

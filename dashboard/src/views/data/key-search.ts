@@ -1,48 +1,36 @@
-/** Runs the search within keys for the tab Keys. One scan runs at a time, and a new scan replaces it. */
-import { useEffect, useRef, useState } from 'preact/hooks';
-import type { KeyStore } from '../../data/key-store.js';
+/** Runs the search within keys for the tab Keys. It scans again whenever the store has changed. */
+import { COUNT_ONLY, readLatest, singleKey, type KeyStore } from '../../data/key-store.js';
 import { NEW_SEARCH, searchKeys, type Search } from '../../data/tree.js';
+import type { Attempt } from '../../state/reading.js';
 
-/** A scan stops at the last key, or at a limit of `searchKeys`. */
-type ScanStatus =
-  | { readonly name: 'running' }
-  | { readonly name: 'stopped' }
-  | { readonly name: 'failed'; readonly error: unknown };
-
-interface KeySearch {
+export interface Scan {
   readonly search: Search;
-  readonly status: ScanStatus;
-  /** Continues after the last key that was read. */
-  readonly searchFurther: () => void;
+  /** The store's revision when the scan began. */
+  readonly revision: number;
+  /** How many parts are complete. A part ends at the last key, or at a limit of `searchKeys`. */
+  readonly parts: number;
 }
 
-/** Scans from the first key, and again when `writes` changes. The old matches stay until the first new response. */
-export function useKeySearch(store: KeyStore, searchText: string, writes: number): KeySearch {
-  const [search, setSearch] = useState(NEW_SEARCH);
-  const [status, setStatus] = useState<ScanStatus>({ name: 'running' });
-  const currentScan = useRef<AbortController | null>(null);
+/** Continues the last scan until it has `parts` parts. A repeated scan is shown only when it is complete. */
+export async function scanKeys(
+  store: KeyStore,
+  { searchText, parts }: { searchText: string; parts: number },
+  { last, isRefresh, signal, report }: Attempt<Scan>,
+): Promise<Scan> {
+  const { revision } =
+    last === undefined || isRefresh
+      ? await readLatest(store, { ...singleKey('\0'), limit: COUNT_ONLY })
+      : last;
+  const isRepeated = last !== undefined && last.revision !== revision;
+  let scan = last === undefined || isRepeated ? { search: NEW_SEARCH, revision, parts: 0 } : last;
 
-  const scan = async (from: Search): Promise<void> => {
-    currentScan.current?.abort();
-    currentScan.current = new AbortController();
-    const { signal } = currentScan.current;
-    setStatus({ name: 'running' });
-
-    try {
-      for await (const next of searchKeys(store, searchText, from)) {
-        if (signal.aborted) return;
-        setSearch(next);
-      }
-      if (!signal.aborted) setStatus({ name: 'stopped' });
-    } catch (error) {
-      if (!signal.aborted) setStatus({ name: 'failed', error });
+  while (scan.parts < parts) {
+    for await (const search of searchKeys(store, searchText, scan.search)) {
+      signal.throwIfAborted();
+      scan = { ...scan, search };
+      if (!isRepeated) report(scan);
     }
-  };
-
-  useEffect(() => {
-    void scan(NEW_SEARCH);
-    return () => currentScan.current?.abort();
-  }, [store, searchText, writes]);
-
-  return { search, status, searchFurther: () => void scan(search) };
+    scan = { ...scan, parts: scan.parts + 1 };
+  }
+  return scan;
 }

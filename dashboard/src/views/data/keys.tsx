@@ -7,7 +7,6 @@ import { formatShortKey, parseKey, type Bytes } from '../../data/bytes.js';
 import type { KeyStore } from '../../data/key-store.js';
 import { readRows, type Row, type Rows } from '../../data/rows.js';
 import {
-  writeCount,
   expansion,
   live,
   newKeyPrefix,
@@ -15,53 +14,58 @@ import {
   searchInput,
   writer,
 } from '../../state/data.js';
+import { useReading } from '../../state/reading.js';
 import { formatNumber, t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
-import { usePolled, type PollResult } from '../widgets/hooks.js';
 import { Icon } from '../widgets/icon.js';
 import { LongList } from '../widgets/long-list.js';
 import { DeleteFolder } from './deletion.js';
 import { Editor } from './editor.js';
 import { KeyDetails } from './key-details.js';
 import { ColumnHeadings, KeyRow, type Style } from './key-row.js';
-import { useKeySearch } from './key-search.js';
-import { ErrorNotice, LoginGate } from './login.js';
+import { scanKeys, type Scan } from './key-search.js';
+import { LoginGate } from './login.js';
+import { Shown } from './shown.js';
 
 const ROW_HEIGHT = 32;
 const DEBOUNCE_MS = 200;
 /** Indentation stops at this depth, to leave room for the names. */
 const INDENTS_MAX = 8;
 
-/** The rows of the tree, with the search text and the `writeCount` for which they were read. */
-interface LoadedTree extends Rows {
-  readonly searchText: string;
-  readonly writes: number;
-}
+/** The pause between two scans, for each part that they read. */
+const RESCAN_MS = 2_000;
 
 export function Keys({ store }: { store: KeyStore }) {
   const searchText = useDebounced(searchInput.value);
-  const { value: tree, error } = useTree(store, searchText);
+  const tree = useReading<Rows>(
+    { subject: [searchText], extent: [expansion.value] },
+    ({ last: known, isRefresh }) =>
+      readRows(store, parseKey(searchText), expansion.value, { known, isRefresh }),
+  );
   // The text for which the user has pressed "search within keys". Any other text is a prefix again.
   const [substringQuery, setSubstringQuery] = useState<string | null>(null);
-  const isSubstringSearch = tree !== undefined && needsSubstringSearch(tree, substringQuery);
+  // The search within keys also replaces the tree if no key begins with the text.
+  const isSubstringSearch =
+    searchText !== '' && (tree.value?.count === 0 || substringQuery === searchText);
   const hasDetails = selectedKey.value !== null || newKeyPrefix.value !== null;
   return (
-    <LoginGate error={error}>
+    <LoginGate error={tree.error}>
       <div class={`browser ${hasDetails ? 'has-details' : ''}`}>
         <section class="card key-list" aria-label={t('Keys')}>
           <Toolbar />
-          {tree === undefined && error === null && <p class="empty">{t('loading …')}</p>}
           {isSubstringSearch ? (
-            <Search key={tree.searchText} store={store} searchText={tree.searchText} />
+            <Search key={searchText} store={store} searchText={searchText} />
           ) : (
-            tree && (
-              <Tree
-                store={store}
-                tree={tree}
-                searchText={tree.searchText}
-                onSearch={() => setSubstringQuery(tree.searchText)}
-              />
-            )
+            <Shown reading={tree}>
+              {(rows) => (
+                <Tree
+                  store={store}
+                  tree={rows}
+                  searchText={searchText}
+                  onSearch={() => setSubstringQuery(searchText)}
+                />
+              )}
+            </Shown>
           )}
         </section>
         <section class="card details" aria-label={t('the open key')}>
@@ -70,31 +74,6 @@ export function Keys({ store }: { store: KeyStore }) {
       </div>
     </LoginGate>
   );
-}
-
-/**
- * Polls the keys that begin with `searchText`. Opening a folder or typing reuses the known pages as they are. A poll,
- * or a write in this dashboard, reuses them only if the store's revision is still the same.
- */
-function useTree(store: KeyStore, searchText: string): PollResult<LoadedTree> {
-  const writes = writeCount.value;
-  return usePolled<LoadedTree>(
-    async (known, isPoll) => {
-      const hasWritten = known?.writes !== writes;
-      const reuse = { known, isRefresh: isPoll || hasWritten };
-      const rows = await readRows(store, parseKey(searchText), expansion.value, reuse);
-      return { ...rows, searchText, writes };
-    },
-    [store, searchText, writes, expansion.value],
-  );
-}
-
-/** The search within keys replaces the tree if no key begins with the text, or if the user has asked for it. */
-function needsSubstringSearch(
-  { searchText, count }: LoadedTree,
-  substringQuery: string | null,
-): boolean {
-  return searchText !== '' && (count === 0 || substringQuery === searchText);
 }
 
 function useDebounced(text: string): string {
@@ -290,20 +269,46 @@ function Pager({
 
 /** etcd has no substring search, so this scans the keys. There may be millions, so it scans only a part per click. */
 function Search({ store, searchText }: { store: KeyStore; searchText: string }) {
-  const { search, status, searchFurther } = useKeySearch(store, searchText, writeCount.value);
-  const { matches, searched: read, left } = search;
+  const [parts, setParts] = useState(1);
+  const reading = useReading<Scan>(
+    { subject: [searchText], extent: [parts], everyMs: parts * RESCAN_MS },
+    (attempt) => scanKeys(store, { searchText, parts }, attempt),
+  );
+  return (
+    <Shown reading={reading}>
+      {(scan) => (
+        <Matches
+          store={store}
+          scan={scan}
+          onFurther={scan.parts === parts ? () => setParts(parts + 1) : null}
+        />
+      )}
+    </Shown>
+  );
+}
+
+/** `onFurther` is null while the scan runs. */
+function Matches({
+  store,
+  scan,
+  onFurther,
+}: {
+  store: KeyStore;
+  scan: Scan;
+  onFurther: (() => void) | null;
+}) {
+  const { matches, searched: read, left } = scan.search;
   const values = { found: matches.length, read, keys: formatKeyCount(read + left) };
   return (
     <>
       <p class="summary" role="status">
-        {left === Infinity ? t('searching …') : t('found {found}, in {read} of {keys}', values)}
-        {left > 0 && status.name !== 'running' && (
-          <button type="button" class="text" onClick={searchFurther}>
+        {t('found {found}, in {read} of {keys}', values)}
+        {left > 0 && onFurther && (
+          <button type="button" class="text" onClick={onFurther}>
             {t('search further')}
           </button>
         )}
       </p>
-      {status.name === 'failed' && <ErrorNotice error={status.error} />}
       {matches.length > 0 && <ColumnHeadings />}
       <LongList
         count={matches.length}

@@ -6,16 +6,18 @@ import { isDeadline } from '#core/api/reserved.js';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { endOfPrefix, formatShortKey, fromText } from '../../data/bytes.js';
-import { hexId, type Etcd, type Permission } from '../../data/etcd.js';
+import { hexId, type Etcd, type Lease, type Permission } from '../../data/etcd.js';
 import { showKey } from '../../state/data.js';
+import { useReading, type Reading } from '../../state/reading.js';
 import { formatNumber, t } from '../../texts/translations.js';
 import { formatKeyCount, formatSeconds } from '../formats.js';
-import { NO_REFRESH, usePolled, type PollResult } from '../widgets/hooks.js';
 import { LongList } from '../widgets/long-list.js';
-import { ErrorNotice, LoginGate } from './login.js';
+import { LoginGate } from './login.js';
+import { Shown, ShownBriefly } from './shown.js';
 
 const REFRESH_MS = 3_000;
-const ROLES_REFRESH_MS = 15_000;
+const DETAILS_REFRESH_MS = 15_000;
+const WHOLE_LIST = { subject: [], everyMs: REFRESH_MS };
 const ROW_HEIGHT = 45;
 const NONE_EXPANDED = '';
 const LEASE_KEYS_SHOWN = 20;
@@ -39,43 +41,40 @@ const Id = ({ id }: { id: string }) => (
 interface ListProps<Item> {
   readonly title: string;
   readonly emptyText: string;
-  readonly items: PollResult<readonly Item[]>;
+  readonly items: Reading<readonly Item[]>;
   readonly getKey: (item: Item) => string;
   readonly children: (item: Item) => ComponentChildren;
 }
 
-function List<Item>({
-  title,
-  emptyText,
-  items: { value, error },
-  getKey,
-  children,
-}: ListProps<Item>) {
-  const itemAt = (index: number): Item => value?.[index] as Item;
+function List<Item>({ title, emptyText, items, getKey, children }: ListProps<Item>) {
   return (
-    <LoginGate error={error}>
-      {value !== undefined && (
-        <section class="card records">
-          <h2>
-            {title} <span class="count">{formatNumber(value.length)}</span>
-          </h2>
-          {value.length === 0 && <p class="empty">{emptyText}</p>}
-          <LongList
-            count={value.length}
-            rowHeight={ROW_HEIGHT}
-            label={title}
-            getKey={(index) => getKey(itemAt(index))}
-          >
-            {(index) => <div class="record">{children(itemAt(index))}</div>}
-          </LongList>
-        </section>
-      )}
+    <LoginGate error={items.error}>
+      <section class="card records">
+        <h2>
+          {title} {items.value && <span class="count">{formatNumber(items.value.length)}</span>}
+        </h2>
+        <Shown reading={items}>
+          {(all) => (
+            <>
+              {all.length === 0 && <p class="empty">{emptyText}</p>}
+              <LongList
+                count={all.length}
+                rowHeight={ROW_HEIGHT}
+                label={title}
+                getKey={(index) => getKey(all[index] as Item)}
+              >
+                {(index) => <div class="record">{children(all[index] as Item)}</div>}
+              </LongList>
+            </>
+          )}
+        </Shown>
+      </section>
     </LoginGate>
   );
 }
 
 export function Leases({ etcd }: Props) {
-  const leases = usePolled(() => etcd.leases(), [etcd], REFRESH_MS);
+  const leases = useReading(WHOLE_LIST, () => etcd.leases());
   const [expandedId, setExpandedId] = useState(NONE_EXPANDED);
   return (
     <List title={t('Leases')} emptyText={t('There are no leases.')} items={leases} getKey={String}>
@@ -99,42 +98,50 @@ export function Leases({ etcd }: Props) {
 }
 
 export function LeaseTime({ etcd, id, everyMs }: Props & { id: string; everyMs: number }) {
-  const { value: lease, error } = usePolled(() => etcd.lease(id), [etcd], everyMs);
-  if (lease === undefined || error !== null)
-    return <span class="lease">{error === null ? '…' : t('unknown')}</span>;
-  if (lease.ttl < 0) return <span class="lease">{t('ended')}</span>;
-  // A deadline does not tell how long the whole time was.
-  if (isDeadline(BigInt(id)))
-    return <span class="lease">{t('in {left}', { left: formatSeconds(lease.ttl) })}</span>;
+  const lease = useReading({ subject: [id], everyMs }, () => etcd.lease(id));
   return (
     <span class="lease">
-      <progress max={lease.grantedTtl} value={lease.ttl} aria-label={t('time left')} />
-      {t('{left} of {all} left', {
-        left: formatSeconds(lease.ttl),
-        all: formatSeconds(lease.grantedTtl),
-      })}
+      <ShownBriefly reading={lease}>{(value) => describeTimeLeft(id, value)}</ShownBriefly>
     </span>
   );
 }
 
+function describeTimeLeft(id: string, { ttl, grantedTtl }: Lease) {
+  if (ttl < 0) return t('ended');
+  // A deadline does not tell how long the whole time was.
+  if (isDeadline(BigInt(id))) return t('in {left}', { left: formatSeconds(ttl) });
+  return (
+    <>
+      <progress max={grantedTtl} value={ttl} aria-label={t('time left')} />
+      {t('{left} of {all} left', { left: formatSeconds(ttl), all: formatSeconds(grantedTtl) })}
+    </>
+  );
+}
+
 function LeaseKeys({ etcd, id }: Props & { id: string }) {
-  const { value: lease, error } = usePolled(() => etcd.lease(id, true), [etcd], NO_REFRESH);
-  const keys = [...(lease?.keys ?? [])].sort();
+  const reading = useReading({ subject: [id], everyMs: DETAILS_REFRESH_MS }, async () =>
+    (await etcd.lease(id, true)).keys.toSorted(),
+  );
   return (
     <div class="below">
-      <ErrorNotice error={error} />
-      {keys.slice(0, LEASE_KEYS_SHOWN).map((key) => (
-        <button key={key} type="button" class="text mono" onClick={() => showKey(key)}>
-          <bdi>{formatShortKey(key)}</bdi>
-        </button>
-      ))}
-      {lease && <p class="note">{t('{keys} in all', { keys: formatKeyCount(keys.length) })}</p>}
+      <Shown reading={reading}>
+        {(keys) => (
+          <>
+            {keys.slice(0, LEASE_KEYS_SHOWN).map((key) => (
+              <button key={key} type="button" class="text mono" onClick={() => showKey(key)}>
+                <bdi>{formatShortKey(key)}</bdi>
+              </button>
+            ))}
+            <p class="note">{t('{keys} in all', { keys: formatKeyCount(keys.length) })}</p>
+          </>
+        )}
+      </Shown>
     </div>
   );
 }
 
 export function Members({ etcd }: Props) {
-  const members = usePolled(() => etcd.members(), [etcd], REFRESH_MS);
+  const members = useReading(WHOLE_LIST, () => etcd.members());
   return (
     <List title={t('Members')} emptyText="" items={members} getKey={({ ID }) => ID}>
       {({ ID, name = '', isLearner, clientURLs = [], peerURLs = [] }) => (
@@ -171,7 +178,7 @@ export function Members({ etcd }: Props) {
 }
 
 export function Users({ etcd }: Props) {
-  const users = usePolled(() => etcd.users(), [etcd], REFRESH_MS);
+  const users = useReading(WHOLE_LIST, () => etcd.users());
   return (
     <List
       title={t('Users')}
@@ -197,8 +204,11 @@ function Roles({ etcd, user }: Props & { user: string }) {
     permissions: await etcd.rolePermissions(role),
   });
   const read = async () => Promise.all((await etcd.userRoles(user)).map(withPermissions));
-  const { value: roles, error } = usePolled(read, [etcd], ROLES_REFRESH_MS);
-  if (roles === undefined) return <ErrorNotice error={error} />;
+  const roles = useReading({ subject: [user], everyMs: DETAILS_REFRESH_MS }, read);
+  return <Shown reading={roles}>{describeRoles}</Shown>;
+}
+
+function describeRoles(roles: readonly { role: string; permissions: readonly Permission[] }[]) {
   if (roles.length === 0) return <span class="note">{t('no roles')}</span>;
   return (
     <dl class="facts">
@@ -228,7 +238,7 @@ function describePermission({ type, from, to }: Permission): string {
 }
 
 export function Alarms({ etcd }: Props) {
-  const alarms = usePolled(() => etcd.alarms(), [etcd], REFRESH_MS);
+  const alarms = useReading(WHOLE_LIST, () => etcd.alarms());
   const explanations: Readonly<Record<string, string>> = {
     NOSPACE: t('The data has reached its quota. Delete keys and compact the history.'),
     CORRUPT: t('The data differs between nodes.'),

@@ -8,11 +8,11 @@ import { formatShortKey, type Bytes } from '../../data/bytes.js';
 import { hexId, type Etcd } from '../../data/etcd.js';
 import { addLease, NO_LEASE, readValue, type Pair } from '../../data/key-store.js';
 import { live, showKey, showsValues } from '../../state/data.js';
+import { NO_REFRESH, useReading } from '../../state/reading.js';
 import { t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
-import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
 import { ROW_REFRESH_MS, ShortValue } from './cells.js';
-import { ErrorNotice } from './login.js';
+import { Shown, ShownBriefly } from './shown.js';
 import { readStamps, TimeAndUser } from './stamps.js';
 
 const CANDIDATES_SHOWN = 10;
@@ -39,24 +39,26 @@ export function useIsLock(pair: Pair): boolean {
     const value = await readValue(live.value.store, pair.key);
     return value !== null && LOCK_VALUE.test(value);
   };
-  return usePolled(check, [pair.modRevision, pair.lease], NO_REFRESH).value ?? false;
+  const subject = [pair.key, pair.modRevision, pair.lease];
+  return useReading({ subject, everyMs: NO_REFRESH }, check).value ?? false;
 }
 
 const folderOf = ({ key }: Pair): Bytes => key.slice(0, key.lastIndexOf('/') + 1);
 
 /** A candidate in the table of keys. The winner may be on another page or in a subfolder, so this asks the cluster. */
 export function CandidateCell({ etcd, pair }: Props) {
-  const { value, error } = usePolled(
-    () => etcd.oldest(folderOf(pair), 1),
-    [pair.key],
-    ROW_REFRESH_MS,
+  const oldest = useReading({ subject: [pair.key], everyMs: ROW_REFRESH_MS }, () =>
+    etcd.oldest(folderOf(pair), 1),
   );
-  const winner = error === null ? value?.pairs[0] : undefined;
-  // A younger winner means that this candidate has left, and that the table does not know it yet.
-  const hasRole = winner !== undefined && winner.createRevision <= pair.createRevision;
   return (
     <>
-      {hasRole && <Role holds={winner.key === pair.key} />}
+      <ShownBriefly reading={oldest}>
+        {({ pairs: [winner] }) =>
+          // A younger winner means that this candidate has left, and that the table does not know it yet.
+          winner !== undefined &&
+          winner.createRevision <= pair.createRevision && <Role holds={winner.key === pair.key} />
+        }
+      </ShownBriefly>
       <CandidateName etcd={etcd} pair={pair} />
     </>
   );
@@ -65,43 +67,44 @@ export function CandidateCell({ etcd, pair }: Props) {
 /** The first candidates for the lock of `pair`, in the order in which they win. */
 export function LockQueue({ etcd, pair }: Props) {
   const folder = folderOf(pair);
-  const { value: queue, error } = usePolled(
-    async () => {
-      const { pairs: listed, count } = await etcd.oldest(folder, CANDIDATES_SHOWN);
-      const pairs = await Promise.all(listed.map((each) => addLease(etcd, each)));
-      const creations = pairs.map(({ key, createRevision }) => ({
-        revision: createRevision,
-        keys: [key],
-      }));
-      return { pairs, count, stamps: await readStamps(creations) };
-    },
-    [folder],
-    ROW_REFRESH_MS,
-  );
+  const reading = useReading({ subject: [folder], everyMs: ROW_REFRESH_MS }, async () => {
+    const { pairs: listed, count } = await etcd.oldest(folder, CANDIDATES_SHOWN);
+    const pairs = await Promise.all(listed.map((each) => addLease(etcd, each)));
+    const creations = pairs.map(({ key, createRevision }) => ({
+      revision: createRevision,
+      keys: [key],
+    }));
+    return { pairs, count, stamps: await readStamps(creations) };
+  });
   return (
     <section class="lock-queue" aria-label={t('Lock')}>
       <h3>{t('Lock')}</h3>
-      <ErrorNotice error={error} />
-      <ol>
-        {queue?.pairs.map((each, place) => (
-          <li key={each.key} aria-current={each.key === pair.key}>
-            <span class="lock-candidate">
-              {isCandidate(each) && folderOf(each) === folder ? (
-                <>
-                  <Role holds={place === 0} />
-                  <CandidateName etcd={etcd} pair={each} />
-                </>
-              ) : (
-                <BlockingKey name={each.key} />
-              )}
-            </span>
-            <TimeAndUser stamp={queue.stamps[place]} />
-          </li>
-        ))}
-      </ol>
-      {queue && queue.count > CANDIDATES_SHOWN && (
-        <p class="note">{t('{keys} in all', { keys: formatKeyCount(queue.count) })}</p>
-      )}
+      <Shown reading={reading}>
+        {(queue) => (
+          <>
+            <ol>
+              {queue.pairs.map((each, place) => (
+                <li key={each.key} aria-current={each.key === pair.key}>
+                  <span class="lock-candidate">
+                    {isCandidate(each) && folderOf(each) === folder ? (
+                      <>
+                        <Role holds={place === 0} />
+                        <CandidateName etcd={etcd} pair={each} />
+                      </>
+                    ) : (
+                      <BlockingKey name={each.key} />
+                    )}
+                  </span>
+                  <TimeAndUser stamp={queue.stamps[place]} />
+                </li>
+              ))}
+            </ol>
+            {queue.count > CANDIDATES_SHOWN && (
+              <p class="note">{t('{keys} in all', { keys: formatKeyCount(queue.count) })}</p>
+            )}
+          </>
+        )}
+      </Shown>
     </section>
   );
 }

@@ -11,7 +11,7 @@ import { live } from '../../state/data.js';
 import { discardEdits } from '../../state/unsaved-edits.js';
 import { t } from '../../texts/translations.js';
 
-/** Shows the login form instead of its children if the error asks for one. Other errors appear above them. */
+/** Shows the login form instead of its children if the error asks for one. */
 export function LoginGate({
   error,
   children,
@@ -22,7 +22,7 @@ export function LoginGate({
   const needsLogin = error instanceof Refusal && error.needsLogin;
   return (
     <>
-      {needsLogin ? <LoginForm /> : <ErrorNotice error={error} />}
+      {needsLogin && <LoginForm />}
       {/* The children stay mounted, so that an unsaved edit survives an expired login. */}
       <div class="guarded" hidden={needsLogin}>
         {children}
@@ -35,13 +35,14 @@ export function ErrorNotice({ error }: { error: unknown }) {
   if (error === null) return null;
   return (
     <p class="notice bad" role="alert">
-      {explainError(errorMessage(error))}
+      {explainError(error)}
     </p>
   );
 }
 
 /** etcd's API identifies these two errors by their fixed texts. */
-function explainError(text: string): string {
+export function explainError(error: unknown): string {
+  const text = errorMessage(error);
   if (text === 'authentication failed, invalid user ID or password') return t(text);
   if (!text.includes('permission denied')) return text;
   const user = live.value?.api.login.value?.name ?? '';

@@ -3,18 +3,21 @@
  * revision of each key on all nodes, and Files shows the text files of a data directory.
  */
 import { computed } from '@preact/signals';
-import { useMemo, useState } from 'preact/hooks';
-import { escapeInvisible, formatShortKey } from '../../data/bytes.js';
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import { escapeInvisible, formatShortKey, type Bytes } from '../../data/bytes.js';
+import { compareReplicas, type Comparison } from '../../data/replicas.js';
 import { splitLines } from '../../data/value-format.js';
-import { NO_NODE, type DataFile, type ReplicaKeys } from '../../sources/source.js';
+import { NO_NODE } from '../../sources/source.js';
 import { hidesLiveValues, live, showKey } from '../../state/data.js';
-import { frames, names, source } from '../../state/store.js';
+import { useReading } from '../../state/reading.js';
+import { frames, isDisconnected, names, source } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { formatBytes, formatKeyCount } from '../formats.js';
-import { usePolled } from '../widgets/hooks.js';
+import { Icon } from '../widgets/icon.js';
 import { LongList } from '../widgets/long-list.js';
 import { ValuesSwitch } from './key-row.js';
 import { LoginGate } from './login.js';
+import { Shown } from './shown.js';
 import { LINE_HEIGHT } from './value.js';
 
 const FILES_REFRESH_MS = 2_000;
@@ -23,32 +26,16 @@ const FILES_REFRESH_MS = 2_000;
 const nodesJson = computed(() => JSON.stringify([...names.value]));
 const listNodes = () => JSON.parse(nodesJson.value) as readonly (readonly [number, string])[];
 
+interface Page {
+  readonly from: Bytes;
+  /** The number of keys on the earlier pages. */
+  readonly skipped: number;
+}
+
+const FIRST_PAGE: Page = { from: '', skipped: 0 };
+
 export function Replicas() {
   const [prefix, setPrefix] = useState('');
-  const nodes = listNodes();
-  const isUp = (node: number) =>
-    frames
-      .peek()
-      .at(-1)
-      ?.status.members.some((each) => each.node === node && each.state === 'up');
-  const readKeysOrNull = (node: number) =>
-    isUp(node) ? (source.value?.keys(node, prefix).catch(() => null) ?? null) : null;
-  const { value: replicas } = usePolled<readonly (ReplicaKeys | null)[]>(
-    () => Promise.all(nodes.map(async ([node]) => readKeysOrNull(node))),
-    [prefix, nodesJson.value],
-  );
-  if (replicas === undefined) return <p class="empty">{t('loading …')}</p>;
-  const answered = replicas.filter((each) => each !== null);
-  // A node's list may be truncated. The table ends there, because later keys would wrongly appear to be missing.
-  const truncatedAt = answered.flatMap(({ count, pairs }) =>
-    count > pairs.length ? (pairs.at(-1)?.key ?? []) : [],
-  );
-  const keys = [...new Set(answered.flatMap(({ pairs }) => pairs.map(({ key }) => key)))]
-    .filter((key) => truncatedAt.every((end) => key <= end))
-    .sort();
-  const revisionIn = (replica: ReplicaKeys, key: string) =>
-    replica.pairs.find((pair) => pair.key === key)?.modRevision;
-  const all = Math.max(0, ...answered.map(({ count }) => count));
   return (
     <section class="card" aria-label={t('Replicas')}>
       <div class="toolbar">
@@ -60,10 +47,110 @@ export function Replicas() {
           onInput={(event) => setPrefix(event.currentTarget.value)}
         />
       </div>
+      {listNodes().length === 0 ? (
+        <p class="empty">{t('loading …')}</p>
+      ) : (
+        <ReplicaPages key={prefix} prefix={prefix} />
+      )}
+    </section>
+  );
+}
+
+function ReplicaPages({ prefix }: { prefix: string }) {
+  const [pages, setPages] = useState<readonly Page[]>([]);
+  const { from, skipped } = pages.at(-1) ?? FIRST_PAGE;
+  const reading = useReading({ subject: [prefix, from, nodesJson.value] }, () =>
+    readReplicas(prefix, from),
+  );
+  const { rows = [], next = null } = reading.value ?? {};
+  const turnPage = (): void =>
+    setPages([...pages, { from: next ?? '', skipped: skipped + rows.length }]);
+
+  const [isSeeking, setIsSeeking] = useState(false);
+  useEffect(() => {
+    if (!isSeeking || reading.state === 'loading') return;
+    if (next === null || rows.some(({ differs }) => differs)) setIsSeeking(false);
+    else turnPage();
+  }, [reading.value, reading.state]);
+  const toggleSeeking = (): void => {
+    if (!isSeeking) turnPage();
+    setIsSeeking(!isSeeking);
+  };
+
+  return (
+    <>
+      {(pages.length > 0 || next !== null) && (
+        <div class="toolbar">
+          <button
+            type="button"
+            aria-label={t('previous page')}
+            disabled={pages.length === 0 || isSeeking}
+            onClick={() => setPages(pages.slice(0, -1))}
+          >
+            <Icon name="left" />
+          </button>
+          <span>{t('page {page}', { page: pages.length + 1 })}</span>
+          <button
+            type="button"
+            aria-label={t('next page')}
+            disabled={next === null || isSeeking}
+            onClick={turnPage}
+          >
+            <Icon name="right" />
+          </button>
+          <button
+            type="button"
+            class="text"
+            disabled={next === null && !isSeeking}
+            onClick={toggleSeeking}
+          >
+            {isSeeking ? t('cancel') : t('find the next difference')}
+          </button>
+        </div>
+      )}
+      <Shown reading={reading}>
+        {(comparison) => <ReplicaTable comparison={comparison} skipped={skipped} />}
+      </Shown>
+    </>
+  );
+}
+
+/** Rejects if no node answers. */
+async function readReplicas(prefix: string, from: Bytes): Promise<Comparison> {
+  const members = frames.peek().at(-1)?.status.members ?? [];
+  const replicas = await Promise.all(
+    listNodes().map(async ([node]) =>
+      members.some((each) => each.node === node && each.state === 'up')
+        ? ((await source.value?.keys(node, prefix, from).catch(() => null)) ?? null)
+        : null,
+    ),
+  );
+  if (replicas.some((each) => each !== null)) return compareReplicas(replicas);
+  throw new Error(
+    t(
+      isDisconnected.value
+        ? 'the proxy does not answer; try again when it is back'
+        : 'no node answers',
+    ),
+  );
+}
+
+function ReplicaTable({
+  comparison: { rows, count },
+  skipped,
+}: {
+  comparison: Comparison;
+  skipped: number;
+}) {
+  return (
+    <>
       <p class="summary">
         {t(
           'The revision of each key on each node, for {shown} of {keys}. Differences are marked.',
-          { shown: keys.length, keys: formatKeyCount(all) },
+          {
+            shown: rows.length,
+            keys: formatKeyCount(skipped + count),
+          },
         )}
       </p>
       <div class="scroll" tabIndex={0} role="region" aria-label={t('keys by node')}>
@@ -71,7 +158,7 @@ export function Replicas() {
           <thead>
             <tr>
               <th scope="col">{t('key')}</th>
-              {nodes.map(([node, name]) => (
+              {listNodes().map(([node, name]) => (
                 <th key={node} scope="col">
                   {name}
                 </th>
@@ -79,48 +166,40 @@ export function Replicas() {
             </tr>
           </thead>
           <tbody>
-            {keys.map((key) => (
-              <tr
-                key={key}
-                class={
-                  new Set(answered.map((each) => revisionIn(each, key))).size > 1 ? 'differs' : ''
-                }
-              >
+            {rows.map(({ key, revisions, differs }) => (
+              <tr key={key} class={differs ? 'differs' : ''}>
                 <th scope="row">
                   <button type="button" class="text mono" onClick={() => showKey(key)}>
                     <bdi>{formatShortKey(key)}</bdi>
                   </button>
                 </th>
-                {replicas.map((each, index) => (
-                  <td key={index}>{each === null ? '?' : (revisionIn(each, key) ?? '–')}</td>
+                {revisions.map((revision, index) => (
+                  <td key={index}>{revision === null ? '?' : (revision ?? '–')}</td>
                 ))}
               </tr>
             ))}
           </tbody>
         </table>
       </div>
-    </section>
+    </>
   );
-}
-
-interface FileListing {
-  readonly files: readonly DataFile[];
-  readonly path: string;
-  readonly text: string;
 }
 
 export function Files() {
   const nodes = listNodes();
   const [[chosenNode, chosenPath], choose] = useState<readonly [number, string]>([NO_NODE, '']);
   const node = chosenNode || (nodes[0]?.[0] ?? NO_NODE);
-  const { value: listing, error } = usePolled<FileListing>(
-    () => readFiles(node, chosenPath),
-    [node, chosenPath],
-    FILES_REFRESH_MS,
+  const listing = useReading({ subject: [node], everyMs: FILES_REFRESH_MS }, async () =>
+    node === NO_NODE ? [] : ((await source.value?.files(node)) ?? []),
   );
-  const lines = useMemo(() => splitLines(listing?.text ?? ''), [listing?.text]);
+  const files = listing.value ?? [];
+  // The default is keys.txt. Simulated nodes have none, so fall back to the newest log file.
+  const file =
+    files.find(({ path }) => path === chosenPath) ??
+    files.find(({ path }) => path === 'keys.txt') ??
+    files.findLast(({ path }) => path.startsWith('log/'));
   return (
-    <LoginGate error={error}>
+    <LoginGate error={listing.error}>
       <section class="card" aria-label={t('Files')}>
         <div class="toolbar">
           <select
@@ -136,35 +215,44 @@ export function Files() {
           </select>
           <select
             aria-label={t('file')}
-            value={listing?.path}
+            value={file?.path}
+            hidden={files.length === 0}
             onChange={(event) => choose([node, event.currentTarget.value])}
           >
-            {listing?.files.map(({ path, bytes }) => (
+            {files.map(({ path, bytes }) => (
               <option key={path} value={path}>{`${path} (${formatBytes(bytes)})`}</option>
             ))}
           </select>
           {live.value && <ValuesSwitch />}
         </div>
-        {hidesLiveValues.value ? (
-          <p class="empty">{t('Files contain values, and values are hidden.')}</p>
+        {file === undefined || hidesLiveValues.value ? (
+          <Shown reading={listing}>
+            {() =>
+              hidesLiveValues.value && (
+                <p class="empty">{t('Files contain values, and values are hidden.')}</p>
+              )
+            }
+          </Shown>
         ) : (
-          <LongList class="code" count={lines.length} rowHeight={LINE_HEIGHT} label={t('contents')}>
-            {(index) => escapeInvisible(lines[index] ?? '')}
-          </LongList>
+          <FileText node={node} path={file.path} />
         )}
       </section>
     </LoginGate>
   );
 }
 
-async function readFiles(node: number, chosenPath: string): Promise<FileListing> {
-  const from = source.value;
-  if (from === null || node === NO_NODE) return { files: [], path: '', text: '' };
-  const files = await from.files(node);
-  // The default is keys.txt. Simulated nodes have none, so fall back to the newest log file.
-  const file =
-    files.find(({ path }) => path === chosenPath) ??
-    files.find(({ path }) => path === 'keys.txt') ??
-    files.findLast(({ path }) => path.startsWith('log/'));
-  return { files, path: file?.path ?? '', text: file ? await from.readFile(node, file.path) : '' };
+function FileText({ node, path }: { node: number; path: string }) {
+  const text = useReading({ subject: [node, path], everyMs: FILES_REFRESH_MS }, async () =>
+    source.value?.readFile(node, path),
+  );
+  const lines = useMemo(() => splitLines(text.value ?? ''), [text.value]);
+  return (
+    <Shown reading={text}>
+      {() => (
+        <LongList class="code" count={lines.length} rowHeight={LINE_HEIGHT} label={t('contents')}>
+          {(index) => escapeInvisible(lines[index] ?? '')}
+        </LongList>
+      )}
+    </Shown>
+  );
 }

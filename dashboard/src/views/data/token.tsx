@@ -17,14 +17,16 @@ export function TokenForm() {
       class="card login"
       onSubmit={(event) => {
         event.preventDefault();
-        saveToken((new FormData(event.currentTarget).get('token') as string).trim());
+        const typed = new FormData(event.currentTarget).get('token') as string;
+        // The user may paste the printed address, or the line of the file .env.
+        saveToken(/token=['"]?([\w-]+)/i.exec(typed)?.[1] ?? typed.trim());
         void openLive().then(setAvailable);
       }}
     >
       <h2>{t('This dashboard needs a token')}</h2>
       <p class="note">
         {t(
-          'Enter the value of DASHBOARD_TOKEN. Ask the operator of the cluster, or look in the file .env on the host of the proxy. If a command has printed an address with #token=, open that instead.',
+          'Paste the address with #token= that npm start has printed. For another cluster, enter the value of DASHBOARD_TOKEN: ask its operator, or look in the file .env on the host of the proxy.',
         )}
       </p>
       <label class="field">

@@ -1,20 +1,22 @@
 /** The history of the selected key: who changed what and when, and a way back to each version. */
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { Bytes } from '../../data/bytes.js';
 import type { Etcd, Stamp } from '../../data/etcd.js';
 import { readHistory, type History, type Version } from '../../data/history.js';
 import { NO_LEASE, readValue, type KeyStore, type Pair } from '../../data/key-store.js';
 import { live, writeCount, writer } from '../../state/data.js';
+import { NO_REFRESH, useReading, type Attempt } from '../../state/reading.js';
 import { showToast } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
-import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
 import { ValueChange, type ValueReader } from './difference.js';
 import { LifetimeWarning } from './lifetime.js';
 import { ErrorNotice } from './login.js';
+import { Shown, ShownBriefly } from './shown.js';
 import { readStamps, TimeAndUser } from './stamps.js';
 
 const VERSIONS_PER_PAGE = 10;
 const FIRST_REVISION = 1;
+const NO_DELETIONS: readonly number[] = [];
 
 /** The key's state at `revision`: the store's revision when the key was last loaded. */
 export interface KeyState {
@@ -51,56 +53,71 @@ export function Versions({ store, name, current, chosen, onChoose }: Props) {
     searchesDeletions ? FIRST_REVISION : current.deletedAfter,
     current,
   );
-  const { value: history, error } = useHistory(store, name, { current, versionsMax, deletions });
-  const rows = history?.rows.slice(0, history.shownMax) ?? [];
+  const reading = useHistory(store, name, {
+    current,
+    versionsMax,
+    deletions: deletions.value?.revisions,
+  });
   const readOnlyReason = live.value?.dataReadOnlyReason ?? null;
   const selectedRevision = chosen?.modRevision ?? current.pair?.modRevision;
   return (
     <section class="history" aria-label={t('History')}>
       <h3>{t('History')}</h3>
       {readOnlyReason !== null && <p class="note">{readOnlyReason}</p>}
-      <ErrorNotice error={error} />
-      {writer.value && history && (
-        <LifetimeWarning
-          etcd={writer.value}
-          earlier={rows.map(({ version }) => version.pair)}
-          current={history.newest}
-        />
-      )}
-      <ol>
-        {history &&
-          rows.map(({ version, stamp, read }, index) => (
-            <VersionRow
-              key={version.modRevision}
-              name={name}
-              version={version}
-              stamp={stamp}
-              read={read}
-              readBefore={history.rows[index + 1]?.read}
-              newest={history.newest}
-              isSelected={version.modRevision === selectedRevision}
-              onChoose={onChoose}
-            />
-          ))}
-      </ol>
-      {history?.end === 'more' && (
-        <button
-          type="button"
-          class="text"
-          onClick={() => setVersionsMax(versionsMax + VERSIONS_PER_PAGE)}
-        >
-          {t('show older changes')}
-        </button>
-      )}
-      {history?.end === 'compacted' && <p class="note">{t('Older changes are compacted.')}</p>}
-      {history?.end === 'absent' &&
-        (searchesDeletions ? (
-          <p class="note">{t('No older changes were found.')}</p>
-        ) : (
-          <button type="button" class="text" onClick={() => setSearchesDeletions(true)}>
-            {t('look for earlier deletions')}
-          </button>
-        ))}
+      <Shown reading={reading}>
+        {({ rows, shownMax, newest, end }) => (
+          <>
+            {writer.value && (
+              <LifetimeWarning
+                etcd={writer.value}
+                earlier={rows.slice(0, shownMax).map(({ version }) => version.pair)}
+                current={newest}
+              />
+            )}
+            <ol>
+              {rows.slice(0, shownMax).map((row, index) => (
+                <VersionRow
+                  key={row.version.modRevision}
+                  {...row}
+                  name={name}
+                  readBefore={rows[index + 1]?.read}
+                  newest={newest}
+                  isSelected={row.version.modRevision === selectedRevision}
+                  onChoose={onChoose}
+                />
+              ))}
+            </ol>
+            {end === 'more' && (
+              <button
+                type="button"
+                class="text"
+                onClick={() => setVersionsMax(versionsMax + VERSIONS_PER_PAGE)}
+              >
+                {t('show older changes')}
+              </button>
+            )}
+            {end === 'compacted' && <p class="note">{t('Older changes are compacted.')}</p>}
+            {end === 'absent' &&
+              (searchesDeletions ? (
+                <p class="note">
+                  <ShownBriefly reading={deletions}>
+                    {({ searchedFrom }) =>
+                      t(
+                        searchedFrom === FIRST_REVISION
+                          ? 'No older changes were found.'
+                          : 'searching …',
+                      )
+                    }
+                  </ShownBriefly>
+                </p>
+              ) : (
+                <button type="button" class="text" onClick={() => setSearchesDeletions(true)}>
+                  {t('look for earlier deletions')}
+                </button>
+              ))}
+          </>
+        )}
+      </Shown>
     </section>
   );
 }
@@ -114,25 +131,28 @@ export function VersionsAfter({
 }: Pick<Props, 'store' | 'name' | 'current'> & { revision: number }) {
   const wasDeleted = current.pair === null || current.pair.createRevision > revision;
   const deletions = useDeletions(store, name, wasDeleted ? revision : null, current);
-  const query = { current, versionsMax: VERSIONS_PER_PAGE, deletions };
-  const { value: history, error } = useHistory(store, name, query);
-  const newer = history?.rows.filter(({ version }) => version.modRevision > revision) ?? [];
+  const query = { current, versionsMax: VERSIONS_PER_PAGE, deletions: deletions.value?.revisions };
+  const reading = useHistory(store, name, query);
+  const newer = reading.value?.rows.filter(({ version }) => version.modRevision > revision) ?? [];
   return (
     <section class="history" aria-label={t('History')} tabIndex={0}>
-      <ErrorNotice error={error} />
-      <ol>
-        {newer.slice(0, VERSIONS_PER_PAGE).map(({ version, stamp, read }, index) => (
-          <li key={version.modRevision}>
-            <div class="when">
-              <TimeAndUser stamp={stamp} />
-              <small>{describeChange(version)}</small>
-            </div>
-            {version.pair && (
-              <ValueChange readBefore={history?.rows[index + 1]?.read} readAfter={read} />
-            )}
-          </li>
-        ))}
-      </ol>
+      <Shown reading={reading}>
+        {({ rows }) => (
+          <ol>
+            {newer.slice(0, VERSIONS_PER_PAGE).map(({ version, stamp, read }, index) => (
+              <li key={version.modRevision}>
+                <div class="when">
+                  <TimeAndUser stamp={stamp} />
+                  <small>{describeChange(version)}</small>
+                </div>
+                {version.pair && (
+                  <ValueChange readBefore={rows[index + 1]?.read} readAfter={read} />
+                )}
+              </li>
+            ))}
+          </ol>
+        )}
+      </Shown>
       {newer.length > VERSIONS_PER_PAGE && (
         <p class="note">{t('For older changes, use relevo history.')}</p>
       )}
@@ -153,10 +173,10 @@ function useHistory(
   {
     current,
     versionsMax,
-    deletions,
-  }: { current: KeyState; versionsMax: number; deletions: readonly number[] },
+    deletions = NO_DELETIONS,
+  }: { current: KeyState; versionsMax: number; deletions: readonly number[] | undefined },
 ) {
-  const load = async (known: LoadedHistory | undefined): Promise<LoadedHistory> => {
+  const load = async ({ last: known }: Attempt<LoadedHistory>): Promise<LoadedHistory> => {
     const { revision, pair: newest } = current;
     const query = { revision, versionsMax: versionsMax + 1, deletions };
     const { versions, end } = await readHistory(store, key, query);
@@ -170,7 +190,14 @@ function useHistory(
     });
     return { rows, shownMax: versionsMax, newest, end: rows.length > versionsMax ? 'more' : end };
   };
-  return usePolled(load, [current, versionsMax, deletions], NO_REFRESH);
+  const reading = useReading(
+    { subject: [key], extent: [current, versionsMax, deletions], everyMs: NO_REFRESH },
+    load,
+  );
+  // The key has changed since this history was read, so its first row is not the current version.
+  const isBehind =
+    reading.state === 'current' && reading.value.newest?.modRevision !== current.pair?.modRevision;
+  return isBehind ? ({ ...reading, state: 'superseded' } as const) : reading;
 }
 
 /** Two rows need each value, so the reader requests it only once, unless that request fails. */
@@ -273,22 +300,25 @@ function describeChange({ pair }: Version): string {
   return pair.version === 1 ? t('created') : t('changed');
 }
 
+interface Deletions {
+  readonly revisions: readonly number[];
+  /** The revision from which the search is complete, or null. */
+  readonly searchedFrom: number | null;
+}
+
 /** Watches the key's deletions from revision `from`. This is costly for the server, so null turns it off. */
-function useDeletions(
-  store: KeyStore,
-  key: Bytes,
-  from: number | null,
-  { pair }: KeyState,
-): readonly number[] {
-  const [deletions, setDeletions] = useState<readonly number[]>([]);
-  useEffect(() => {
-    if (from === null) return;
-    const controller = new AbortController();
-    const add = (more: readonly number[]): void =>
-      setDeletions((previous) => [...new Set([...previous, ...more])]);
-    // Errors are ignored: the polling of the key shows them.
-    store.followDeletions(key, from, add, controller.signal).catch(() => undefined);
-    return () => controller.abort();
-  }, [from, pair?.createRevision]);
-  return deletions;
+function useDeletions(store: KeyStore, key: Bytes, from: number | null, { pair }: KeyState) {
+  const load = async ({ last, signal, report }: Attempt<Deletions>): Promise<Deletions> => {
+    let revisions = last?.revisions ?? NO_DELETIONS;
+    const add = (more: readonly number[]): void => {
+      revisions = [...new Set([...revisions, ...more])];
+      report({ revisions, searchedFrom: null });
+    };
+    if (from !== null) await store.followDeletions(key, from, add, signal);
+    return { revisions, searchedFrom: from };
+  };
+  return useReading(
+    { subject: [key], extent: [from, pair?.createRevision], everyMs: NO_REFRESH },
+    load,
+  );
 }

@@ -2,19 +2,19 @@
  * The Lessons view, in which the user chooses a language and a lesson, or starts an empty playground. The lessons are
  * the scenarios that also run as tests. lesson-view.tsx guides the user through the chosen one.
  */
-import { useEffect } from 'preact/hooks';
 import { COURSE, DEEPER_LESSONS, LANGUAGES } from '#simulator/scenarios/index.js';
-import { loadError } from '../../state/assets.js';
 import { openPlayground, startLesson } from '../../state/commands.js';
 import { findBuiltIn, lessons, loadLessons, type LessonSource } from '../../state/lessons.js';
+import { NO_REFRESH, useReading } from '../../state/reading.js';
 import { STANDARD_START, view } from '../../state/store.js';
 import { language, t } from '../../texts/translations.js';
+import { Shown } from '../data/shown.js';
 
 const CLUSTER_SIZES = [1, 3, 4, 5, 7];
 const LANGUAGE_NAMES = { en: 'English', es: 'Español', fr: 'Français' } as const;
 
 export function Lessons() {
-  useEffect(() => void loadLessons(), []);
+  const builtIn = useReading({ subject: [], everyMs: NO_REFRESH }, loadLessons);
   const startPlayground = (nodes: number): void => {
     openPlayground({ start: { ...STANDARD_START, nodes } });
     view.value = 'cluster';
@@ -22,11 +22,6 @@ export function Lessons() {
   const userLessons = lessons.value.filter(({ link }) => link !== undefined);
   return (
     <div class="lessons" lang={language.value}>
-      {loadError.value !== null && (
-        <p class="notice bad" role="alert">
-          {loadError.value}
-        </p>
-      )}
       <p class="row">
         <Languages />
       </p>
@@ -39,14 +34,18 @@ export function Lessons() {
           </button>
         ))}
       </p>
-      {DEEPER_LESSONS.map(({ title, names }) => (
-        <section key={title}>
-          <h2>
-            <span class="quiet">{t('Go deeper:')}</span> {t(title)}
-          </h2>
-          <LessonList items={names.flatMap((name) => findBuiltIn(name) ?? [])} />
-        </section>
-      ))}
+      <Shown reading={builtIn}>
+        {() =>
+          DEEPER_LESSONS.map(({ title, names }) => (
+            <section key={title}>
+              <h2>
+                <span class="quiet">{t('Go deeper:')}</span> {t(title)}
+              </h2>
+              <LessonList items={names.flatMap((name) => findBuiltIn(name) ?? [])} />
+            </section>
+          ))
+        }
+      </Shown>
       <section>
         <h2>{t('Your own lessons')}</h2>
         <p class="note">{t('A lesson is a text file. Drop it on this page to open it.')}</p>

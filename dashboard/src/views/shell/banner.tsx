@@ -12,9 +12,11 @@ import { isSimulated } from '../../state/consistent-view.js';
 import {
   controlsNodes,
   cursor,
+  fileError,
   frame,
   isDetailed,
   isDisconnected,
+  isOverEtcd,
   lesson,
   sourceKind,
   names,
@@ -35,6 +37,15 @@ export function Banner() {
   const broken = status?.broken;
   return (
     <div class="banners">
+      {fileError.value !== null && (
+        <p class="banner bad file-error" role="alert">
+          <b>{t('This cannot be opened:')}</b>
+          <span>{fileError.value}</span>
+          <button type="button" onClick={() => (fileError.value = null)}>
+            {t('close')}
+          </button>
+        </p>
+      )}
       {sourceError.value !== null && (
         <p class="banner bad" role="alert">
           {sourceError.value}
@@ -133,9 +144,14 @@ export function DisconnectedWarning() {
       {/* After a refusal, the banner above has the proxy's reason. */}
       {sourceError.value === null && <b>{t('The proxy does not answer.')}</b>}
       <span>
-        {t('The cluster has sent no update for {time}. Its state is unknown.', {
+        {t('This page has had no update for {time}, so the state of the nodes is unknown.', {
           time: formatMs(Math.round((silentMs.value ?? 0) / 1_000) * 1_000),
-        })}
+        })}{' '}
+        {sourceError.value === null &&
+          !isOverEtcd.value &&
+          t(
+            'Relevo’s library and command go on at the nodes, if they can reach them. This page and clients of etcd need a proxy.',
+          )}
       </span>
     </p>
   );

@@ -5,17 +5,18 @@
 import { errorMessage } from '../../sources/messages.js';
 import { exportRecording, showRecording } from '../../state/commands.js';
 import { openLessonFile } from '../../state/lesson-sharing.js';
-import { frames, sourceKind, showToast } from '../../state/store.js';
+import { fileError, frames, sourceKind } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { saveFile } from '../sharing.js';
 
 async function openFile(file: File): Promise<void> {
+  fileError.value = null;
   try {
     const text = await file.text();
     if (text.startsWith('{"relevo"') || file.name.endsWith('.jsonl')) showRecording(text);
     else await openLessonFile(file.name.replace(/\.[a-z]+$/, ''), text);
   } catch (error) {
-    showToast(errorMessage(error));
+    fileError.value = errorMessage(error);
   }
 }
 

@@ -28,6 +28,10 @@ def try_all(client: etcd3gw.Etcd3Client, prefix: str) -> None:
     events, cancel = client.watch(prefix + "a")
     expect(client.replace(prefix + "a", "1", "2"), True)
     expect(next(events)["kv"]["value"], b"2")
+    # This client parses each HTTP chunk as one message.
+    for size in (50_000, 1_000_000):
+        client.put(prefix + "a", "x" * size)
+        expect(len(next(events)["kv"]["value"]), size)
     cancel()
 
     lease = client.lease(60)

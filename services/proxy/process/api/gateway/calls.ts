@@ -101,7 +101,7 @@ function answerStream(
     objectMode: true,
     write: (encoded: EncodedMessage, _encoding, done) => {
       output
-        .sendResult(formatInChunks(endpoint, encoded), done)
+        .sendResult(() => formatInChunks(endpoint, encoded), done)
         .catch((error: unknown) => output.endStream(toApiFailure(error)));
     },
   });

@@ -31,7 +31,8 @@ const HTTP_STATUS: Readonly<Partial<Record<number, number>>> = {
 };
 
 const JSON_HEADERS = { 'content-type': 'application/json', 'x-content-type-options': 'nosniff' };
-/** Responses are written in chunks of this size. A client counts as stalled if it does not read a chunk in time. */
+export const RESULT_START = '{"result":';
+/** Responses are written in pieces of this size. A client counts as stalled if it does not read a piece in time. */
 const CHUNK_BYTES = 64 * 1024;
 /** If a client still sends its request this long after the response, its connection is closed. */
 const CLOSE_DELAY_MS = 1_000;
@@ -79,14 +80,37 @@ export class GatewayResponse {
     this.send(body, toHttpStatus(failure), createErrorHeaders(failure));
   }
 
-  /** Sends one message of a stream. The next message must wait for `onSent`. */
-  async sendResult(chunks: Iterable<string>, onSent: () => void): Promise<void> {
-    const write = (text: string, done: () => void): void => {
-      if (!this.#response.headersSent) this.#response.writeHead(200, JSON_HEADERS);
-      this.#write(Buffer.from(text), done);
+  /**
+   * Sends one message of a stream. The next message must wait for `onSent`.
+   *
+   * The message is one HTTP chunk (RFC 9112, 7.1), as in etcd, because clients such as etcd3gw parse each chunk by
+   * itself. A chunk begins with its size. So a long message is formatted twice, first only to count its bytes: that
+   * takes more time, but its text is never in memory as a whole.
+   */
+  async sendResult(format: () => Iterable<string>, onSent: () => void): Promise<void> {
+    const response = this.#response;
+    let countedBytes = 0;
+    const count = (text: string, done: () => void): void => {
+      countedBytes += Buffer.byteLength(text);
+      if (!response.destroyed) done();
     };
-    const rest = await writeChunks(chunks, write, '{"result":');
-    write(`${rest}}\n`, onSent);
+    const end = `${await writeChunks(format(), count, RESULT_START)}}\n`;
+    const size = (countedBytes + Buffer.byteLength(end)).toString(16);
+
+    if (!response.headersSent) response.writeHead(200, JSON_HEADERS);
+    // Node would make a chunk of each write. HTTP/1.0 has no chunks.
+    const { chunkedEncoding } = response;
+    const [head, tail] = chunkedEncoding ? [`${size}\r\n`, '\r\n'] : ['', ''];
+    response.chunkedEncoding = false;
+    const write = (text: string, done: () => void): void => this.#write(Buffer.from(text), done);
+    const rest =
+      countedBytes === 0
+        ? head + end
+        : `${await writeChunks(format(), write, head + RESULT_START)}}\n`;
+    write(rest + tail, () => {
+      response.chunkedEncoding = chunkedEncoding;
+      onSent();
+    });
   }
 
   /** Ends a stream, with success if `failure` is null. */

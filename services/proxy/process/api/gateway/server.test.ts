@@ -1,4 +1,4 @@
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { getDefaultHighWaterMark, setDefaultHighWaterMark } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
@@ -43,7 +43,11 @@ async function afterSending<Result>(
   const gateway = createJsonGateway(
     asAdmitted(endpoints),
     { requestLimits, messageBytesMax: 1_000_000 },
-    () => false,
+    (request, response) => {
+      // The answer comes after the client's half-close.
+      request.socket.once('end', () => setImmediate(() => response.end('healthy')));
+      return true;
+    },
   );
   const server = createServer((socket) => {
     // As the client port does, after it has detected the protocol.
@@ -143,4 +147,55 @@ test('a client that does not read its answer loses it', async () => {
   });
   expect(text.slice(0, 12)).toBe('HTTP/1.1 200');
   expect(text.endsWith('}')).toBe(false);
+});
+
+describe('a message of a stream', () => {
+  const watch = (version: string): string =>
+    `POST /v3/watch HTTP/${version}\r\nhost: a\r\nconnection: close\r\ncontent-length: 4\r\n\r\n{}{}`;
+
+  /** Returns the body of a stream that has this message twice. */
+  function bodyOf(version: string, message: object): Promise<Buffer> {
+    const handler: Handler = () => Promise.resolve(encode(METHODS.Watch.response, message));
+    return afterSending(watch(version), handler, async (client) => {
+      const answer = Buffer.concat((await client.toArray()) as Buffer[]);
+      return answer.subarray(answer.indexOf('\r\n\r\n') + 4);
+    });
+  }
+
+  const eventsOf = (count: number, bytes: number) => ({
+    events: Array.from({ length: count }, () => ({ kv: { value: Buffer.alloc(bytes) } })),
+  });
+
+  test.each([
+    ['a short one', eventsOf(1, 10)],
+    ['a value of 50 kB', eventsOf(1, 50_000)],
+    ['many events', eventsOf(3_000, 400)],
+    ['more bytes than characters', { cancelReason: 'é'.repeat(40_000) }],
+  ])('is one HTTP chunk: %s', async (_, message) => {
+    const [line = ''] = String(await bodyOf('1.0', message)).split(/(?<=\n)/);
+    expect(JSON.parse(line)).toHaveProperty('result');
+    const chunk = `${Buffer.byteLength(line).toString(16)}\r\n${line}\r\n`;
+    expect(String(await bodyOf('1.1', message))).toBe(`${chunk}${chunk}0\r\n\r\n`);
+  });
+});
+
+describe('after a half-close', () => {
+  test('a health check gets its answer', async () => {
+    const request = 'GET /health HTTP/1.1\r\nhost: a\r\n\r\n';
+    const answer = await afterSending(request, silent, (client) => client.end().toArray());
+    expect(answer.join('')).toMatch(/^HTTP\/1.1 200[^]*healthy$/);
+  });
+
+  test.each(['kv/put', 'watch'])('a call of %s ends', async (path) => {
+    const events = new EventEmitter();
+    const handler: Handler = (request, call) => {
+      call.signal.addEventListener('abort', () => events.emit('cancelled', call.signal.aborted));
+      return silent(request, call);
+    };
+    const cancelled = await afterSending(PUT.replace('kv/put', path), handler, (client) => {
+      client.end();
+      return once(events, 'cancelled');
+    });
+    expect(cancelled).toEqual([true]);
+  });
 });

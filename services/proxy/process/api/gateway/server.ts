@@ -43,7 +43,10 @@ export function createJsonGateway(
       output.refuse(createRefusal('permission-denied', originError, 403));
     else if (request.method !== 'POST')
       output.refuse(createRefusal('unimplemented', 'Method Not Allowed', 501));
-    else answerCall({ ...sharedSettings, endpoint, request, body: request, response, output });
+    else {
+      cancelAtHalfClose(response);
+      answerCall({ ...sharedSettings, endpoint, request, body: request, response, output });
+    }
   };
   const isWebSocket = (request: IncomingMessage): boolean =>
     request.headers.upgrade?.toLowerCase() === 'websocket' &&
@@ -53,6 +56,7 @@ export function createJsonGateway(
   const listener = guardedHttp('the JSON gateway', handleRequest, limits.memory);
   const server = createServer(options, listener);
   server.on('connection', keepPauses);
+  answerAfterHalfClose(server);
   const webSockets = new WebSocketServer({
     noServer: true,
     maxPayload: messageBytesMax,
@@ -83,6 +87,24 @@ function keepPauses(socket: Socket): void {
   socket.on('resume', () => {
     if (socket.isPaused()) socket.emit('pause');
   });
+}
+
+/** A client may end its half of the connection after its request, as `nc -N` does. Node would then end ours too. */
+function answerAfterHalfClose(server: Server): void {
+  Object.assign(server, { httpAllowHalfOpen: true });
+  server.on('connection', (socket: Socket) => (socket.allowHalfOpen = true));
+}
+
+/**
+ * As in etcd, a half-close cancels a call of the API. It looks the same as a client that has left, whose watch or wait
+ * for a lock would otherwise stay for ever.
+ */
+function cancelAtHalfClose(response: ServerResponse): void {
+  const { socket } = response.req;
+  const end = (): void => void socket.end();
+  if (socket.readableEnded) end();
+  socket.once('end', end);
+  response.once('close', () => socket.off('end', end));
 }
 
 /** Returns the path without its query. The prefix /v3beta, which clients of etcd 3.3 use, becomes /v3. */

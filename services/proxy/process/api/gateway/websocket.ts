@@ -8,7 +8,7 @@ import type { WebSocket } from 'ws';
 import { guardListeners, requestErrors } from '#runtime/rpc/request-errors.js';
 import { findSlot } from '#runtime/rpc/limits/connection-limit.js';
 import { answerCall, createCallMemory, type Exchange } from './calls.js';
-import { toErrorBody, writeChunks, type Output } from './responses.js';
+import { RESULT_START, toErrorBody, writeChunks, type Output } from './responses.js';
 import { countUnsent } from '#runtime/rpc/limits/port-memory.js';
 import { countHttpCall } from '#runtime/telemetry/index.js';
 
@@ -126,8 +126,8 @@ function createOutput(socket: WebSocket, { limits, request }: Handshake): Output
         throw error;
       }),
     refuse: (failure) => end(JSON.stringify(toErrorBody(failure))),
-    sendResult: async (chunks, done) =>
-      write(`${await writeChunks(chunks, writeFrame, '{"result":')}}`, done),
+    sendResult: async (format, done) =>
+      write(`${await writeChunks(format(), writeFrame, RESULT_START)}}`, done),
     endStream: (failure) =>
       failure === null ? socket.close() : end(JSON.stringify({ error: toErrorBody(failure) })),
   };

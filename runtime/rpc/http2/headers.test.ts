@@ -33,3 +33,20 @@ test('the meaning of a header block does not depend on the earlier blocks', () =
     }),
   );
 });
+
+test.each([
+  ['POST', 'application/grpc+proto', true],
+  ['POST', 'application/grpc;charset=utf-8', true],
+  ['POST', 'application/grpc-web+proto', false],
+  ['POST', 'application/grpc-web-text', false],
+  ['GET', 'application/grpc', false],
+  ['PUT', 'application/grpc', false],
+])('%s with %s is gRPC: %s', (method, type, isGrpc) => {
+  const fields: Field[] = [[':method', method], ...CALL.slice(1, 3), ['content-type', type]];
+  expect(newReader().read(fields).httpFields === null).toBe(isGrpc);
+});
+
+test("a timeout is never shorter than the client's", () => {
+  const timeoutMs = (text: string) => newReader().read([...CALL, ['grpc-timeout', text]]).timeoutMs;
+  expect(['99999u', '1n', '2S'].map(timeoutMs)).toEqual([100, 1, 2_000]);
+});

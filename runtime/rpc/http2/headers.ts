@@ -126,7 +126,7 @@ function readRequest(fields: readonly Field[]): RequestHead {
     kind: isValid ? kind : 'malformed',
     path: headers.get(':path') ?? '',
     authority: headers.get(':authority') ?? '',
-    httpFields: isGrpc(headers.get('content-type')) ? null : fields,
+    httpFields: isGrpc(headers) ? null : fields,
     encoding: headers.get('grpc-encoding') ?? 'identity',
     timeout: timeout ?? '',
     timeoutMs: timeout === undefined ? Infinity : parseTimeoutMs(timeout),
@@ -136,8 +136,10 @@ function readRequest(fields: readonly Field[]): RequestHead {
   };
 }
 
-function isGrpc(contentType = ''): boolean {
-  return contentType.startsWith('application/grpc');
+/** `application/grpc-web` is another protocol. */
+function isGrpc(headers: ReadonlyMap<string, string>): boolean {
+  const contentType = headers.get('content-type') ?? '';
+  return headers.get(':method') === 'POST' && /^application\/grpc($|[+;])/.test(contentType);
 }
 
 function isValidField(name: string, value: string): boolean {
@@ -156,7 +158,7 @@ function addMetadata(metadata: Metadata, name: string, value: string): void {
 
 function parseTimeoutMs(timeout: string): number {
   const [, count, unit = ''] = /^(\d{1,9}) *([HMSmun])$/.exec(timeout) ?? [];
-  return Math.floor(Number(count) * (MS_PER_TIMEOUT_UNIT[unit] ?? NaN));
+  return Math.ceil(Number(count) * (MS_PER_TIMEOUT_UNIT[unit] ?? NaN));
 }
 
 const CONTENT_TYPE: Field = ['content-type', 'application/grpc'];

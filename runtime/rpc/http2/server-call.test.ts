@@ -131,6 +131,20 @@ test('another content type', async () => {
   });
 });
 
+// grpc-js takes these for plain messages. etcd refuses them.
+test.each([
+  [1, {}],
+  [1, { 'grpc-encoding': 'identity' }],
+  [2, {}],
+  [128, GZIP],
+])('a message with the flag %d and the headers %j is refused', async (flag, headers) => {
+  const message = Buffer.concat([Buffer.of(flag), ONE.subarray(1)]);
+  for (const path of ['/echo', '/chat']) {
+    const answer = await begin(servers[0] as Echo, path, [message], headers).answered;
+    expect(answer).toMatchObject({ 'grpc-status': String(status.INTERNAL) });
+  }
+});
+
 test('a window of one byte', async () => {
   expect(await expectSame('/chat', [ONE, prefixed('')], {}, 1)).toMatchObject({
     'grpc-status': '0',

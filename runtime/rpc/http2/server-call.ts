@@ -55,6 +55,11 @@ export interface CallOrigin extends Pick<StreamConnection, 'sendHeaders'> {
 
 /** How many characters of a header an error quotes. */
 const QUOTED_LENGTH_MAX = 80;
+/**
+ * Clocks and timers count whole milliseconds, so they can be early by this much. The client's own deadline must pass
+ * first, or a Go program gets our error in place of its `DeadlineExceeded`.
+ */
+const CLOCK_STEP_MS = 1;
 
 /**
  * The handler of a unary call gets this object. A call goes through four phases, and may skip any but the last:
@@ -130,11 +135,12 @@ export class ServerCall implements StreamListener {
     }
 
     // A timeout that is too long for a timer counts as no deadline.
-    if (timeoutMs <= TIMER_MS_MAX) {
-      this.#deadline = Date.now() + timeoutMs;
+    const waitMs = timeoutMs + CLOCK_STEP_MS;
+    if (waitMs <= TIMER_MS_MAX) {
+      this.#deadline = Date.now() + waitMs;
       this.#deadlineTimer = setTimeout(
         () => this.#fail(status.DEADLINE_EXCEEDED, 'Deadline exceeded'),
-        timeoutMs,
+        waitMs,
       );
     }
 

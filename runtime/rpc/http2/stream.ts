@@ -399,12 +399,20 @@ export class Stream {
         );
         break;
       }
+      const flag = bytes[offset];
+      const isCompressed = flag === 1 && this.encoding !== 'identity';
+      if (flag !== 0 && !isCompressed) {
+        this.#fail(
+          status.INTERNAL,
+          `Received message with the compression flag ${flag}, which is invalid for its grpc-encoding`,
+        );
+        break;
+      }
       const next = offset + PREFIX_BYTES + length;
       if (next > end) break;
 
       const message = bytes.subarray(offset + PREFIX_BYTES, next);
       this.#isDeliveryBlocked = true;
-      const isCompressed = bytes[offset] === 1 && this.encoding !== 'identity';
       if (isCompressed) {
         this.#decompress(message);
       } else {

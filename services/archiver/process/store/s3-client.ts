@@ -26,12 +26,12 @@ export async function createClient(): Promise<S3> {
   // The SDK passes its configuration on to the sources of credentials, and those for STS and SSO read this property.
   // It asks for the role of an instance or a container without the proxy.
   const forCredentials = { clientConfig: { requestHandler } };
-  return new S3({
-    region:
-      process.env['AWS_REGION'] ||
-      process.env['AWS_DEFAULT_REGION'] ||
-      (await config.region().catch(() => DEFAULT_REGION)),
-    followRegionRedirects: true,
+  let region =
+    process.env['AWS_REGION'] ||
+    process.env['AWS_DEFAULT_REGION'] ||
+    (await config.region().catch(() => DEFAULT_REGION));
+  const s3 = new S3({
+    region: () => Promise.resolve(region),
     // Other servers rarely have a DNS name for each bucket.
     forcePathStyle: endpoint !== undefined,
     // Uploads have a Content-MD5 instead, which all servers know. The archive checks what it reads.
@@ -44,6 +44,27 @@ export async function createClient(): Promise<S3> {
     ...(agents.httpAgent !== undefined && { expectContinueHeader: false }),
     ...forCredentials,
   });
+  // The SDK's `followRegionRedirects` misses a 400 without a body, as for HEAD, and forgets the region each time.
+  s3.middlewareStack.add((next) => (request) => {
+    const asked = region;
+    return next(request).catch((error: unknown) => {
+      const named = regionNamedBy(error as RegionFailure);
+      if (named === undefined || named === asked) throw error;
+      region = named;
+      return next(request);
+    });
+  });
+  return s3;
+}
+
+interface RegionFailure {
+  readonly $response?: { readonly statusCode: number; readonly headers: Record<string, string> };
+}
+
+/** Returns the bucket's region, if the request may have failed because it went to another one. */
+function regionNamedBy({ $response }: RegionFailure): string | undefined {
+  const isMisdirected = $response !== undefined && [301, 307, 400].includes($response.statusCode);
+  return isMisdirected ? $response.headers['x-amz-bucket-region'] || undefined : undefined;
 }
 
 /** Without a proxy, the SDK keeps its own agents. */

@@ -200,6 +200,23 @@ needs('weed, from the conda-forge package seaweedfs', HAS_SEAWEED)('a bucket', (
       },
     );
 
+    test('is written to a server that refuses If-None-Match, and still replaces nothing', async () => {
+      const hasCondition = ({ headers }: IncomingMessage) => 'if-none-match' in headers;
+      relay.chooseFault = (request) =>
+        hasCondition(request) ? s3Error(501, 'NotImplemented') : null;
+      await putDirectly('b', 'foreign');
+      expect([await target.create('a', upload), await target.create('b', upload)]).toEqual([
+        true,
+        false,
+      ]);
+      expect(await target.create('c', SMALL)).toBe(true);
+      expect([await hashOf('a'), await hashOf('b')]).toEqual([
+        upload.sha256,
+        uploadOf('foreign').sha256,
+      ]);
+      expect(relay.requests.filter(hasCondition)).toHaveLength(1);
+    });
+
     test('is written once into a bucket with Object Lock, although the answer is lost', async () => {
       const Bucket = `locked-${upload.bytes}`;
       await server.admin.createBucket({ Bucket, ObjectLockEnabledForBucket: true });
@@ -221,6 +238,45 @@ needs('weed, from the conda-forge package seaweedfs', HAS_SEAWEED)('a bucket', (
       expect(await target.list()).toEqual([]);
       expect((await server.admin.listObjectVersions({ Bucket })).Versions).toHaveLength(1);
     });
+  });
+
+  test('a 501 for another reason fails, and the next write has its condition', async () => {
+    failNext([s3Error(501, 'NotImplemented'), s3Error(501, 'NotImplemented')], isCommit);
+    await expect(target.create('a', SMALL)).rejects.toThrow('501');
+    expect(await target.create('a', SMALL)).toBe(true);
+    expect(relay.requests.at(-1)?.headers['if-none-match']).toBe('*');
+  });
+
+  test('a conflict at the end of an upload in parts begins a new upload', async () => {
+    failNext([s3Error(409, 'ConditionalRequestConflict')], isCommit);
+    expect(await target.create('a', LARGE)).toBe(true);
+    expect(new Set(relay.requests.filter(isCommit).map(({ url }) => url)).size).toBe(2);
+    expect([await hashOf('a'), await unfinishedUploads()]).toEqual([LARGE.sha256, []]);
+  });
+
+  test.each([301, 400])(
+    'a %d leads concurrent requests to the region of the bucket, for good',
+    async (status) => {
+      const isMisdirected = ({ headers }: IncomingMessage) =>
+        !headers.authorization?.includes('/eu-south-2/');
+      const fault = { status, body: '', headers: { 'x-amz-bucket-region': 'eu-south-2' } };
+      relay.chooseFault = (request) => (isMisdirected(request) ? fault : null);
+      expect(await Promise.all(['a', 'b'].map((name) => target.create(name, SMALL)))).toEqual([
+        true,
+        true,
+      ]);
+      relay.requests.length = 0;
+      expect(await target.list()).toHaveLength(2);
+      expect(relay.requests.filter(isMisdirected)).toEqual([]);
+      relay.chooseFault = () => fault;
+      await expect(target.list()).rejects.toThrow(`S3 answered with ${status}`);
+    },
+  );
+
+  test('a listing does not enter the other folders of a shared bucket', async () => {
+    for (const name of ['a', 'life-1/b', 'life-1/deep/c', 'photos/d']) await putDirectly(name, 'x');
+    expect((await target.list()).map(({ name }) => name)).toEqual(['a', 'life-1/b']);
+    expect(relay.requests.map(({ url }) => url?.includes('delimiter=%2F'))).toEqual([true, true]);
   });
 
   test('an interruption ends the retries, and leaves no parts', async () => {

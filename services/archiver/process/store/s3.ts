@@ -23,7 +23,9 @@ const CONCURRENT_PARTS = 3;
 const CLEAN_UP_TIMEOUT_MS = 2_000;
 const NOT_FOUND = 404;
 const PROXY_AUTHENTICATION_REQUIRED = 407;
+const CONFLICT = 409;
 const PRECONDITION_FAILED = 412;
+const NOT_IMPLEMENTED = 501;
 /** Matches `FILE` and `FOLDER/FILE`, but no deeper object and no folder marker. */
 const LISTED_NAME = /^([^/]+\/)?[^/]+$/;
 
@@ -33,6 +35,8 @@ export class Bucket implements Target {
   readonly #prefix: string;
   readonly #options: { readonly abortSignal: AbortSignal };
   #client: Promise<S3> | null = null;
+  /** False after the server has refused If-None-Match, and accepted the same write without it. */
+  #knowsCondition = true;
 
   /** Throws `InvalidLocation` unless `location` is `s3://BUCKET` or `s3://BUCKET/PATH`. */
   constructor(location: string, signal: AbortSignal) {
@@ -48,16 +52,28 @@ export class Bucket implements Target {
   }
 
   async list(): Promise<StoredFile[]> {
+    const { files, folders } = await this.#listFolder(this.#prefix);
+    // The bucket may be shared, with any number of objects in other folders.
+    const lives = folders.filter((folder) => folder.startsWith(`${this.#prefix}life`));
+    const groups = [files];
+    for (const life of lives) groups.push((await this.#listFolder(life)).files);
+    return groups.flat();
+  }
+
+  /** Returns the files directly in a folder, and the prefixes of its subfolders. */
+  async #listFolder(Prefix: string): Promise<{ files: StoredFile[]; folders: string[] }> {
     const files: StoredFile[] = [];
+    const folders = new Set<string>();
     let token: string | undefined;
     for (;;) {
-      const request = { Bucket: this.#bucket, Prefix: this.#prefix, ContinuationToken: token };
+      const request = { Bucket: this.#bucket, Prefix, Delimiter: '/', ContinuationToken: token };
       const page = await this.#retry((s3) => s3.listObjectsV2(request, this.#options));
       for (const { Key = '', Size = 0 } of page.Contents ?? []) {
         const name = Key.slice(this.#prefix.length);
         if (LISTED_NAME.test(name)) files.push({ name, bytes: Size });
       }
-      if (page.IsTruncated === false) return files;
+      for (const folder of page.CommonPrefixes ?? []) folders.add(folder.Prefix ?? '');
+      if (page.IsTruncated === false) return { files, folders: [...folders] };
       token = page.NextContinuationToken;
       if (!token) throw new Error('the server does not answer with a list of S3 objects');
     }
@@ -116,11 +132,23 @@ export class Bucket implements Target {
   async #uploadWhole(name: string, upload: Upload): Promise<boolean> {
     const chunks = [];
     for await (const chunk of upload.open()) chunks.push(chunk);
-    const request = { ...this.#objectOf(name), ...bodyOf(Buffer.concat(chunks)), IfNoneMatch: '*' };
-    return this.#writeIfAbsent(name, (s3) => s3.putObject(request, this.#options));
+    const request = { ...this.#objectOf(name), ...bodyOf(Buffer.concat(chunks)) };
+    return this.#writeIfAbsent(name, (s3, condition) =>
+      s3.putObject({ ...request, ...condition }, this.#options),
+    );
   }
 
+  /** After a 409 for CompleteMultipartUpload, S3 accepts only a new upload. */
   async #uploadParts(name: string, upload: Upload): Promise<boolean> {
+    const retries = new Retries();
+    for (;;) {
+      const result = await this.#uploadPartsOnce(name, upload);
+      if (typeof result === 'boolean') return result;
+      await this.#pauseOrThrow(retries, result.conflict);
+    }
+  }
+
+  async #uploadPartsOnce(name: string, upload: Upload): Promise<boolean | { conflict: unknown }> {
     const object = this.#objectOf(name);
     const { UploadId } = await this.#retry((s3) => s3.createMultipartUpload(object, this.#options));
     const Parts: CompletedPart[] = [];
@@ -139,11 +167,18 @@ export class Bucket implements Target {
           for await (const data of source) await sendPart(data);
         }),
       );
-      const request = { ...object, UploadId, MultipartUpload: { Parts }, IfNoneMatch: '*' };
-      isWritten = await this.#writeIfAbsent(name, (s3) =>
-        s3.completeMultipartUpload(request, this.#options),
+      const request = { ...object, UploadId, MultipartUpload: { Parts } };
+      let conflict: unknown;
+      isWritten = await this.#writeIfAbsent(name, (s3, condition) =>
+        s3
+          .completeMultipartUpload({ ...request, ...condition }, this.#options)
+          .catch((error: unknown) => {
+            if (statusOf(error) !== CONFLICT) throw error;
+            conflict = error;
+            return null;
+          }),
       );
-      return isWritten;
+      return conflict === undefined ? isWritten : { conflict };
     } finally {
       // S3 charges for the parts of an unfinished upload. So the parts are removed, even after an interruption.
       if (!isWritten) {
@@ -155,16 +190,29 @@ export class Bucket implements Target {
   }
 
   /**
-   * Returns false if the object exists. Some servers ignore If-None-Match, so each attempt first checks whether the
-   * object exists.
+   * Returns false if the object exists, or if `write` returns null. Some servers ignore If-None-Match, and others
+   * refuse it with 501. So each attempt first checks whether the object exists.
    */
-  #writeIfAbsent(name: string, write: (s3: S3) => Promise<object>): Promise<boolean> {
-    return this.#retry(async (s3) => {
+  #writeIfAbsent(
+    name: string,
+    write: (s3: S3, condition: { IfNoneMatch?: '*' }) => Promise<object | null>,
+  ): Promise<boolean> {
+    const attempt = async (s3: S3, hasCondition: boolean): Promise<boolean> => {
       const existing = await s3
         .headObject(this.#objectOf(name), this.#options)
         .catch(nullIf(NOT_FOUND));
-      return existing === null && (await write(s3).catch(nullIf(PRECONDITION_FAILED))) !== null;
-    });
+      if (existing !== null) return false;
+      try {
+        const answer = await write(s3, hasCondition ? { IfNoneMatch: '*' } : {});
+        if (!hasCondition) this.#knowsCondition = false;
+        return answer !== null;
+      } catch (error) {
+        if (statusOf(error) === PRECONDITION_FAILED) return false;
+        if (statusOf(error) === NOT_IMPLEMENTED && hasCondition) return attempt(s3, false);
+        throw error;
+      }
+    };
+    return this.#retry((s3) => attempt(s3, this.#knowsCondition));
   }
 
   #objectOf(name: string): { Bucket: string; Key: string } {
@@ -218,11 +266,14 @@ async function* splitIntoParts(upload: Upload): AsyncGenerator<Buffer> {
   if (bytes > 0) yield Buffer.concat(chunks);
 }
 
+const statusOf = (error: unknown): number | undefined =>
+  (error as S3Failure).$metadata?.httpStatusCode;
+
 /** Returns a handler for `catch` that accepts one HTTP status. */
 const nullIf =
   (status: number) =>
   (error: unknown): null => {
-    if ((error as S3Failure).$metadata?.httpStatusCode === status) return null;
+    if (statusOf(error) === status) return null;
     throw error;
   };
 

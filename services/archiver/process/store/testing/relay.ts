@@ -9,7 +9,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
  * The server does not get the request with `reset`, or with an answer of the relay. It gets it with `lost-answer`,
  * and with `half-answer`, which ends the connection in the middle of the body.
  */
-export type Fault = 'reset' | 'lost-answer' | 'half-answer' | { status: number; body: string };
+export type Fault =
+  | 'reset'
+  | 'lost-answer'
+  | 'half-answer'
+  | { status: number; body: string; headers?: Record<string, string> };
 
 export const s3Error = (status: number, code: string): Fault => ({
   status,
@@ -51,7 +55,7 @@ export class Relay {
     await sleep(this.delayMs);
     if (fault === 'reset') return incoming.socket.resetAndDestroy();
     if (fault !== null && typeof fault === 'object')
-      return response.writeHead(fault.status).end(fault.body);
+      return response.writeHead(fault.status, fault.headers).end(fault.body);
     const { method, url: path, headers } = incoming;
     const answer = await new Promise<IncomingMessage>((resolve, reject) => {
       request({ host: '127.0.0.1', port, method, path, headers }, resolve)

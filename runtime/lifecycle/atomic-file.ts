@@ -140,12 +140,19 @@ export function writeAtomically(...files: readonly TextFile[]): void {
   }
 }
 
-/** Makes the names in a directory durable. Windows can't sync directories. */
-export function syncDirectory(path: string): void {
-  if (process.platform === 'win32') return;
+/**
+ * Makes the names in a directory durable. Returns false if its file system has no such sync: a command then goes on,
+ * because it can do no better. Windows needs none.
+ */
+export function syncDirectory(path: string): boolean {
+  if (process.platform === 'win32') return true;
   const directory = openSync(path, 'r');
   try {
     fsyncSync(directory);
+    return true;
+  } catch (error) {
+    if (['EINVAL', 'ENOTSUP'].includes((error as NodeJS.ErrnoException).code ?? '')) return false;
+    throw error;
   } finally {
     closeSync(directory);
   }

@@ -4,6 +4,8 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { join } from 'node:path';
+import { directorySyncProblem } from '#runtime/lifecycle/file-system.js';
+import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import { type LocalCluster } from '#runtime/config/index.js';
 import { toTlsProfile } from '#services/client/library/tls.js';
@@ -102,6 +104,14 @@ export class Cluster {
   static async create(options: ClusterOptions): Promise<Cluster> {
     const isFresh = options.fresh === true;
     await refuseRunningCluster(options.dataDirectory, isFresh);
+    const problem = directorySyncProblem(options.dataDirectory);
+    if (problem !== null) {
+      const remedy = `${COMMAND_NAMES.startWithFlags} --data DIRECTORY`;
+      throw new ClusterError(
+        'unwritable',
+        `${problem}, so choose a folder on a local disk: ${remedy}`,
+      );
+    }
     refuseWrongSettings(draftLayout(options, isFresh));
     if (!isFresh || readRecord(options.dataDirectory) === null)
       return new Cluster(await planLayout(options), /* wiped */ false);

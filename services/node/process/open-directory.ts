@@ -12,6 +12,7 @@ import {
   streamService,
   type IncomingCall,
 } from '#runtime/rpc/server/answer-stream.js';
+import { diskSpace } from '#runtime/lifecycle/file-system.js';
 import { StartRefused } from '#runtime/lifecycle/index.js';
 import type { Log } from '#runtime/telemetry/index.js';
 import { type Refusal, Refused, Storage, type Blank } from '#core/storage/index.js';
@@ -116,7 +117,7 @@ export async function explainRefusal(
 ): Promise<StartRefused> {
   if (code !== 'disk-failed') return new StartRefused(message);
   const freeSpaceText = await statfs(directory).then(
-    ({ bavail, bsize }) => `${bavail * bsize} bytes are free there`,
+    (stats) => `${diskSpace(stats).freeBytes} bytes are free there`,
     (error: unknown) => String(error),
   );
   return new DiskFailed(`DATA_DIR ${directory} (${freeSpaceText}): ${message}`);

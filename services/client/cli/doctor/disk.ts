@@ -11,7 +11,12 @@ import {
   statSync,
   writeSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
+import {
+  directorySyncProblem,
+  diskSpace,
+  findExistingDirectory,
+} from '#runtime/lifecycle/file-system.js';
 import { userName } from '#runtime/lifecycle/file-owner.js';
 import { shellQuote } from '#core/text/shell-quote.js';
 import { badFinding, warnFinding, skippedFinding, okFinding, type Finding } from './finding.js';
@@ -81,16 +86,8 @@ export function explainWriteError(directory: string, code: string): Finding {
   );
 }
 
-/** Returns the directory, or its nearest parent that exists. */
-function findExistingDirectory(directory: string): string {
-  let found = directory;
-  while (!existsSync(found) && dirname(found) !== found) found = dirname(found);
-  return found;
-}
-
 function checkFreeSpace(directory: string): Finding {
-  const { bavail, bsize } = statfsSync(directory);
-  const freeBytes = bavail * bsize;
+  const { freeBytes } = diskSpace(statfsSync(directory));
   const detail = `${(freeBytes / GIB).toFixed(1)} GiB free at ${directory}`;
   if (freeBytes >= FREE_BYTES_RECOMMENDED) return okFinding('disk space', detail);
   const createFinding = freeBytes < FREE_BYTES_MIN ? badFinding : warnFinding;
@@ -101,6 +98,9 @@ function checkSyncLatency(directory: string): Finding {
   const subdirectory = join(directory, `.relevo-doctor-${process.pid}`);
   let durationsMs: number[];
   try {
+    const problem = directorySyncProblem(directory);
+    if (problem !== null)
+      return badFinding('disk', problem, 'set DATA_DIR to a folder on a local disk');
     mkdirSync(subdirectory);
     durationsMs = measureSyncs(join(subdirectory, 'log'));
   } catch (error) {

@@ -202,3 +202,12 @@ describe('a node whose data is in the directory ada', () => {
     });
   });
 });
+
+// /proc answers the sync of a directory with EINVAL.
+needs('Linux', process.platform === 'linux')('a folder that cannot be synced', () => {
+  test.each(['/proc/ada', '/proc/fs'])('is refused: %s', async (directory) => {
+    await expect(makeDataDirectory(directory)).rejects.toThrow(
+      /cannot sync a directory.*set DATA_DIR to a folder on a local disk$/,
+    );
+  });
+});

@@ -11,6 +11,7 @@ import { DIRECTORY_MODE, parseNodeAddress, type NodeConfig } from '#runtime/conf
 import { isOwnHost, thisMachine } from '#runtime/config/host/machine.js';
 import { isLoopback } from '#runtime/tls/index.js';
 import { ownerProblem, StartRefused, userName } from '#runtime/lifecycle/index.js';
+import { directorySyncProblem } from '#runtime/lifecycle/file-system.js';
 import { isLockFile } from '#runtime/lifecycle/lock/record.js';
 import { ownAddress, type OwnAddressConfig } from '../copied-disk.js';
 import { syncDirectory, errorCode } from './file-system.js';
@@ -46,9 +47,13 @@ export async function makeDataDirectory(directory: string): Promise<string[]> {
       `DATA_DIR: ${directory} is on a read-only file system. Mount it for writing`,
     );
   try {
+    const problem = directorySyncProblem(directory);
+    if (problem !== null)
+      throw new StartRefused(`DATA_DIR: ${problem}, so set DATA_DIR to a folder on a local disk`);
     const syncedDirectories = await makeWithParents(absolute);
     return syncedDirectories.length > 0 ? syncedDirectories : await syncParent(absolute);
   } catch (error) {
+    if (error instanceof StartRefused) throw error;
     const reason =
       ownerProblem(absolute, 'write') ?? (error instanceof Error ? error.message : String(error));
     throw new StartRefused(`DATA_DIR: can't make the data directory ${directory}: ${reason}`, {

@@ -6,6 +6,7 @@ import { statfsSync, type StatsFs } from 'node:fs';
 import { readdir, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SNAPSHOTS, PARTIAL, UNFINISHED } from '#core/storage/index.js';
+import { diskSpace } from '#runtime/lifecycle/file-system.js';
 
 const GIB = 1024 ** 3;
 /** A disk has room if this fraction of it is free, or one GiB, whichever is less. */
@@ -30,8 +31,9 @@ export function spareBytesNow(dataDirectory: string): number {
   }
 }
 
-function spareBytesOf({ bavail, blocks, bsize }: StatsFs): number {
-  return bavail * bsize - Math.min(GIB, blocks * bsize * FREE_FRACTION_MIN);
+function spareBytesOf(stats: StatsFs): number {
+  const { freeBytes, totalBytes } = diskSpace(stats);
+  return freeBytes - Math.min(GIB, totalBytes * FREE_FRACTION_MIN);
 }
 
 /** The size of interrupted snapshots. The next start removes these files, which are often the cause of a full disk. */

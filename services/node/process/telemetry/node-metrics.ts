@@ -3,6 +3,7 @@
  * the metrics are scraped, so a request costs at most the increment of a counter.
  */
 import { statfsSync } from 'node:fs';
+import { diskSpace } from '#runtime/lifecycle/file-system.js';
 import type { LeaderTimeout } from '#core/envelope/frames.js';
 import type { NodeConfig } from '#runtime/config/index.js';
 import {
@@ -219,8 +220,7 @@ function addStateMetrics(metrics: Metrics, { replica }: RunningNode): void {
 /** The free bytes on the disk of the directory, or -1 if that number is unknown. */
 function freeBytes(directory: string): number {
   try {
-    const { bavail, bsize } = statfsSync(directory);
-    return bavail * bsize;
+    return diskSpace(statfsSync(directory)).freeBytes;
   } catch {
     return -1;
   }

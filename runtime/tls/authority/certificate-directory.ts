@@ -51,6 +51,8 @@ export interface CertificateOptions {
   readonly renewDays: number;
   /** The current time, ms since 1970. */
   readonly now: number;
+  /** Is called whenever one more process has its certificates. */
+  readonly onProgress?: (done: number, total: number) => void;
   /** New certificates name it, for the advice on their renewal. Default: `certs`. */
   readonly maker?: Maker;
 }
@@ -221,9 +223,10 @@ export class CertificateDirectory {
     };
 
     const results = [...signing.peer.results, ...signing.client.results];
-    for (const process of processes) {
+    for (const [index, process] of processes.entries()) {
       for (const role of requiredCertificates(process))
         results.push(await this.#ensureCertificate(process, role, signing[CA_BY_ROLE[role]]));
+      this.#options.onProgress?.(index + 1, processes.length);
     }
     return results;
   }

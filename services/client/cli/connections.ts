@@ -85,7 +85,7 @@ export class Connections {
     const { stderr } = this.#cli;
     if (!stderr.isTerminal) return;
     const timer = setTimeout(
-      () => stderr.write(`waiting for ${endpoints} (press Ctrl+C to stop) ...\n`),
+      () => stderr.write(`connecting to ${endpoints} (press Ctrl+C to stop) ...\n`),
       WAIT_MESSAGE_DELAY_MS,
     );
     const stop = (): void => clearTimeout(timer);

@@ -10,6 +10,7 @@ import { readIdentity } from '#services/archiver/process/cluster-port.js';
 import { BackupWriter } from '../backup/backup-writer.js';
 import { withScratchFile } from '../backup/plain-file.js';
 import type { Invocation } from '../invocation.js';
+import { Progress } from '../output/progress.js';
 import type { Moment } from '../moment.js';
 import type { Entry } from '../undo/plan.js';
 import { isInScope, type Scope } from '../undo/scope.js';
@@ -110,8 +111,21 @@ async function readState<Item>(
   let wanted = NEWEST;
   if (moment instanceof Date) wanted = { kind: 'time', timeMs: moment.getTime() };
   else if (moment !== null) wanted = { kind: 'revision', revision: moment };
+  const progress = new Progress(invocation);
+  let [read, collected] = [0, 0];
+  const reporting: KeyConsumer<Item> = {
+    ...consumer,
+    convert(pair) {
+      progress.count('read', ++read, null, 'keys and changes of the archive');
+      return consumer.convert(pair);
+    },
+    add(item) {
+      progress.count('collected', ++collected, null);
+      consumer.add(item);
+    },
+  };
   const state = await readArchive(invocation, location, (archive) =>
-    readMoment(archive, wanted, consumer, clusterFolder),
+    readMoment(archive, wanted, reporting, clusterFolder),
   );
   const newest = moment === null ? ', the newest' : '';
   invocation.print.note(`Read revision ${describePosition(state)}${newest} of the archive.`);

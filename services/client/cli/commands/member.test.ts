@@ -149,6 +149,15 @@ describe('add', () => {
   });
 });
 
+test('a slow promotion tells a person how far the learner is', async () => {
+  members.push(member(4, 'dot', { learner: true, matchIndex: 7 }));
+  world.isTerminal = true;
+  let now = 0;
+  world.now = () => (now += 2_000);
+  const { err } = await world.run('member', 'promote', 'dot', '--wait', '10s');
+  expect(err).toContain(`dot has 7 of ${LAST_INDEX} log entries ...\n`);
+});
+
 test('promote waits until the node has the log, and tells after the time limit what is missing', async () => {
   members.push(member(4, 'dot', { learner: true, matchIndex: 0 }));
   const early = await world.run('member', 'promote', 'dot', '--wait', '1ms');

@@ -7,6 +7,7 @@ import type { Member, MemberList } from '#proto/generated/relevo/v1/admin.js';
 import { shellQuote } from '#core/text/shell-quote.js';
 import { RelevoError, type MemberChange } from '../../index.js';
 import type { Invocation } from '../invocation.js';
+import { Progress } from '../output/progress.js';
 import {
   asPartlyDone,
   ExitCode,
@@ -22,7 +23,7 @@ import { withSubcommands, type Actions } from '../subcommands.js';
 const DEFAULT_WAIT_MS = 600_000;
 /** The pause between attempts to promote a learner. Each refused attempt adds an entry to the log. */
 const RETRY_INTERVAL_MS = 500;
-const PROGRESS_INTERVAL_MS = 5_000;
+const REASON_INTERVAL_MS = 5_000;
 
 type Action = (invocation: Invocation, change: MemberArguments) => Promise<MemberList>;
 
@@ -282,7 +283,8 @@ async function promoteMember(
   waitMs: number,
 ): Promise<MemberList> {
   const deadline = invocation.cli.now() + waitMs;
-  let nextProgressAt = invocation.cli.now();
+  const progress = new Progress(invocation);
+  let nextReasonAt = invocation.cli.now();
   for (;;) {
     const current = await readCommitted(invocation);
     const found = current.members.find((each) => each.id === id);
@@ -300,8 +302,14 @@ async function promoteMember(
       );
     }
 
-    if (invocation.cli.now() >= nextProgressAt) {
-      nextProgressAt += PROGRESS_INTERVAL_MS;
+    progress.count(
+      `${nameOf(current, id)} has`,
+      found.matchIndex,
+      current.lastIndex,
+      'log entries',
+    );
+    if (invocation.cli.now() >= nextReasonAt) {
+      nextReasonAt += REASON_INTERVAL_MS;
       invocation.print.note(`waiting: ${reason}${startHint(found)}`);
     }
     await pause(RETRY_INTERVAL_MS);

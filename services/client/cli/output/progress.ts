@@ -1,27 +1,48 @@
-/** Reports the progress of a long backup or restore on standard error, so that the command does not seem to hang. */
+/**
+ * Reports the progress of long work on standard error, so that a command does not seem to hang. Each report is a line
+ * of its own, because other output may come between two reports. Work that ends before the first one reports nothing.
+ */
 import type { Invocation } from '../invocation.js';
 
-/** The time between two reports. Work that ends sooner reports nothing. */
-const REPORT_INTERVAL_MS = 5_000;
+/** A person soon wonders whether a command hangs. A log needs fewer lines. */
+const AT_TERMINAL = { firstMs: 1_000, intervalMs: 2_000 };
+const IN_LOG = { firstMs: 5_000, intervalMs: 5_000 };
 const MIB = 1024 * 1024;
 
 export class Progress {
   readonly #invocation: Invocation;
-  #reportedAt: number;
+  readonly #pace: typeof AT_TERMINAL;
+  #dueAt: number;
 
   constructor(invocation: Invocation) {
+    const { cli, print } = invocation;
     this.#invocation = invocation;
-    this.#reportedAt = invocation.cli.now();
+    this.#pace = cli.stderr.isTerminal && !print.isJson ? AT_TERMINAL : IN_LOG;
+    this.#dueAt = cli.now() + this.#pace.firstMs;
   }
 
   /**
    * Prints a line such as "checked 120 of 500 MiB" if a report is due. `total` is in bytes, or null if it is unknown.
    */
   update(label: string, bytes: number, total: number | null): void {
+    this.#report(
+      label,
+      Math.floor(bytes / MIB),
+      total === null ? null : Math.ceil(total / MIB),
+      'MiB',
+    );
+  }
+
+  /** Like `update`, for a line such as "wrote 1250 of 9000 keys". Only a person at a terminal gets it. */
+  count(label: string, done: number, total: number | null, unit = 'keys'): void {
+    if (this.#pace === AT_TERMINAL) this.#report(label, done, total, unit);
+  }
+
+  #report(label: string, done: number, total: number | null, unit: string): void {
     const now = this.#invocation.cli.now();
-    if (now - this.#reportedAt < REPORT_INTERVAL_MS) return;
-    this.#reportedAt = now;
-    const totalText = total === null ? '' : ` of ${Math.ceil(total / MIB)}`;
-    this.#invocation.print.note(`${label} ${Math.floor(bytes / MIB)}${totalText} MiB ...`);
+    if (now < this.#dueAt) return;
+    this.#dueAt = now + this.#pace.intervalMs;
+    const totalText = total === null ? '' : ` of ${total}`;
+    this.#invocation.print.note(`${label} ${done}${totalText} ${unit} ...`);
   }
 }

@@ -4,6 +4,7 @@
  */
 import { hasCode, type LeaseId, type Pair } from '../../index.js';
 import type { Invocation } from '../invocation.js';
+import { Progress } from '../output/progress.js';
 import { keyAfter } from '../output/bytes.js';
 import { readPairs } from '../pages.js';
 import { readScope, type Scope } from './scope.js';
@@ -119,12 +120,16 @@ export async function withCurrent<Item extends Keyed>(
   invocation: Invocation,
   items: readonly Item[],
 ): Promise<(Item & Pick<Edit, 'current'>)[]> {
+  const progress = new Progress(invocation);
+  let compared = 0;
   const parts = await readPermitted(items, async (keys, part) => {
     const pairs = 'end' in keys ? readPairs(invocation, keys) : readScope(invocation, keys);
     const joined = [];
     for await (const [, current, item] of mergeJoin(pairs, part)) {
       if (item !== null) joined.push({ ...item, current });
+      progress.count('compared', compared + joined.length, items.length);
     }
+    compared += joined.length;
     return joined;
   });
   return parts.flat();

@@ -4,6 +4,7 @@ import type { Change, KeySelector, WatchOptions } from '../../index.js';
 import { Watch } from '../../library/watch.js';
 import { Interrupted } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
+import { Progress } from '../output/progress.js';
 
 /** A watch that is behind ignores a request for progress, so the request is repeated. */
 const PROGRESS_INTERVAL_MS = 20;
@@ -39,8 +40,15 @@ export async function* replay(
   const timer = endsWithChange
     ? undefined
     : setInterval(() => watch.askProgress(), PROGRESS_INTERVAL_MS);
+  const progress = new Progress(invocation);
   try {
     for await (const { revision, changes, isPartial } of watch) {
+      progress.count(
+        'searched',
+        Math.min(revision, to) - options.from + 1,
+        to - options.from + 1,
+        'revisions',
+      );
       yield* changes.filter(
         (each) => each.revision <= to && (!options.only || each.kind === 'delete'),
       );

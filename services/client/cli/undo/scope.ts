@@ -2,6 +2,7 @@
 import type { Pair } from '../../index.js';
 import { UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
+import { Progress } from '../output/progress.js';
 import { readPairs } from '../pages.js';
 import { NEWEST_REVISION } from '../moment.js';
 
@@ -46,7 +47,12 @@ export async function* readScope(
   revision = NEWEST_REVISION,
 ): AsyncGenerator<Pair> {
   if ('prefix' in scope) {
-    yield* readPairs(invocation, scope, revision);
+    const progress = new Progress(invocation);
+    let count = 0;
+    for await (const pair of readPairs(invocation, scope, revision)) {
+      progress.count('read', ++count, null);
+      yield pair;
+    }
     return;
   }
   // The right to read one key does not include a range that has only this key.

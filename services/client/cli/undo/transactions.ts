@@ -4,6 +4,7 @@ import { WriteFailed } from '#runtime/lifecycle/atomic-file.js';
 import { hasCode, RelevoError, type RelevoClient, type Txn, type TxnResult } from '../../index.js';
 import type { WriteEvent } from '../../plans/journal.js';
 import type { Invocation } from '../invocation.js';
+import { Progress } from '../output/progress.js';
 import type { Edit } from './plan.js';
 
 /**
@@ -70,6 +71,8 @@ export async function writeBatches(
   const client = await invocation.client();
   const result: WriteResult = { written: 0, revisions: [], skipped: [], errors: [] };
   const pending = [...batches].reverse();
+  const progress = new Progress(invocation);
+  const total = batches.reduce((keys, { length }) => keys + length, 0);
   const splitOrSkip = (batch: Batch, reason: string): void => {
     const half = Math.floor(batch.length / 2);
     if (batches.length === 1 || half === 0) result.skipped.push({ batch, reason });
@@ -84,6 +87,7 @@ export async function writeBatches(
       if (succeeded) {
         result.written += batch.length;
         result.revisions.push(revision);
+        progress.count('wrote', result.written, total);
       } else splitOrSkip(batch, 'another client has written since the preview');
     } catch (error) {
       if (error instanceof WriteFailed) {

@@ -18,6 +18,7 @@ import {
 } from '../input-limits.js';
 import type { Invocation } from '../invocation.js';
 import { momentOption, NEWEST_REVISION, resolveMoment, type Moment } from '../moment.js';
+import { Progress } from '../output/progress.js';
 import { NO_LIMIT, readPages, type Page } from '../pages.js';
 import { formatKeyCount } from '../undo/preview.js';
 
@@ -47,10 +48,16 @@ export const exportKeys: Command<[string?], { rev?: Moment; format?: (typeof FOR
     const options = { ...invocation.readOptions(), revision: await resolveMoment(invocation, rev) };
     const pages = readPages(await invocation.client(), { prefix }, NO_LIMIT, options);
     if (format === 'text') {
-      await printText(invocation, pages);
+      // At a terminal, the text itself shows the progress.
+      await printText(invocation, cli.stdout.isTerminal ? pages : withProgress(invocation, pages));
     } else {
       // Nothing is printed before all is checked, because an import could not tell that a `.env` is incomplete.
-      const settings = await readSettings(invocation, pages, prefix, SIZE_LIMITS[format]);
+      const settings = await readSettings(
+        invocation,
+        withProgress(invocation, pages),
+        prefix,
+        SIZE_LIMITS[format],
+      );
       print.bytes(await formatSettings(settings, format, cli.stdout.needsAscii === true));
     }
     return ExitCode.ok;
@@ -72,6 +79,21 @@ async function formatSettings(
   checkSize(Buffer.byteLength(text), SIZE_LIMITS[format], REFUSAL);
   if (format === 'yaml') (await import('../formats/yaml.js')).parseYaml(text, REFUSAL);
   return Buffer.from(text);
+}
+
+async function* withProgress(
+  invocation: Invocation,
+  pages: AsyncIterable<Page>,
+): AsyncGenerator<Page> {
+  const progress = new Progress(invocation);
+  let read = 0;
+  for await (const page of pages) {
+    // `count` includes the keys of later pages. It is 0 if that number is unknown.
+    const total = page.count === 0 ? null : read + page.count;
+    read += page.pairs.length;
+    progress.count('read', read, total);
+    yield page;
+  }
 }
 
 /** Returns the values of the permanent keys, by their names without the prefix. */

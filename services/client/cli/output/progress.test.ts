@@ -57,6 +57,12 @@ test('a slow backup, and the way back to it, say how far they are', async () => 
   expect(reports).toEqual(expect.arrayContaining(['read 3 keys ...', 'wrote 1 of 1 keys ...']));
 });
 
+test('a slow export says how far it is, but not between its own lines', async () => {
+  await importFile();
+  expect(await reportsOf('export', '--format', 'env')).toEqual(['read 3 of 3 keys ...']);
+  expect(await reportsOf('export')).toEqual([]);
+});
+
 test('slow certificates say how far they are', async () => {
   expect(await reportsOf('certs', at('certs'), '--clients', 'ann,ben')).toEqual([
     'prepared the certificates of 1 of 2 processes ...',

@@ -14,6 +14,8 @@ updates:
         dependency-type: development
         update-types: [minor, patch]
     ignore:
+      # Later releases need Node 22, and Relevo runs on Node 20.
+      - dependency-name: '@aws-sdk/*'
       # The types are those of the oldest Node that Relevo allows.
       - dependency-name: '@types/node'
         update-types: ['version-update:semver-major']

@@ -2,7 +2,7 @@
 # Installs the software of a host for bootstrap.sh and upgrade.sh: Node.js, the link to the current release,
 # and the systemd units. Each step is safe to repeat after an interruption.
 
-readonly NODE_MAJOR_MIN=20
+readonly NODE_MIN=20.12
 readonly NODE_RELEASES=https://nodejs.org/dist/latest-v24.x
 readonly DNF_MEMORY_KIB_MIN=800000
 readonly HOME_OF_RELEASES=${RELEVO_HOME:-/opt/relevo}
@@ -52,18 +52,19 @@ find_node() {
 }
 
 is_usable_node() {
-  [[ -x $1 && $("$1" --version 2>/dev/null) =~ ^v([0-9]+) ]] && ((BASH_REMATCH[1] >= NODE_MAJOR_MIN))
+  [[ -x $1 && $("$1" --version 2>/dev/null) =~ ^v([0-9]+\.[0-9]+) ]] &&
+    printf '%s\n' "$NODE_MIN" "${BASH_REMATCH[1]}" | sort --version-sort --check=quiet
 }
 
 # Installs only the `node` program, and verifies it with the checksums of its release.
 download_node() {
   local machine line sum file work=$HOME_OF_RELEASES/downloading
   local get=(curl -fsSL --connect-timeout 10 --retry 2 --retry-connrefused)
-  local remedy="allow outgoing HTTPS, or install Node.js $NODE_MAJOR_MIN or later; then run this command again"
+  local remedy="allow outgoing HTTPS, or install Node.js $NODE_MIN or later; then run this command again"
   case $(uname -m) in
     x86_64) machine=x64 ;;
     aarch64) machine=arm64 ;;
-    *) fail 1 "there is no download of Node.js for $(uname -m); install Node.js $NODE_MAJOR_MIN or later" ;;
+    *) fail 1 "there is no download of Node.js for $(uname -m); install Node.js $NODE_MIN or later" ;;
   esac
   line=$("${get[@]}" "$NODE_RELEASES/SHASUMS256.txt" | grep -E "^[0-9a-f]{64}  node-v[0-9.]+-linux-$machine\.tar\.gz$") ||
     fail 1 "cannot download Node.js from $NODE_RELEASES; $remedy"

@@ -49,7 +49,8 @@ import { StatusUnavailable } from '../cluster/status-client.js';
 import type { Command } from '../command.js';
 
 const ROLES: readonly HostRole[] = ['node', 'proxy', 'client'];
-const NODE_MAJOR_MIN = 20;
+/** As `engines` in package.json. */
+const NODE_MIN = '20.12';
 const STATUS_TIMEOUT_MS = 1_000;
 
 type DoctorOptions = Partial<Record<'as' | 'endpoints' | 'node', string>>;
@@ -406,9 +407,9 @@ function nodeTarget(
 }
 
 function checkNodeVersion(): Finding {
-  const major = Number(process.versions.node.split('.')[0]);
-  if (major >= NODE_MAJOR_MIN) return okFinding('Node.js', process.version);
-  return badFinding('Node.js', process.version, `install Node.js ${NODE_MAJOR_MIN} or later`);
+  const isRecent = process.versions.node.localeCompare(NODE_MIN, 'en', { numeric: true }) >= 0;
+  if (isRecent) return okFinding('Node.js', process.version);
+  return badFinding('Node.js', process.version, `install Node.js ${NODE_MIN} or later`);
 }
 
 function formatFinding({ print }: Invocation, { grade, what, seen, remedy }: Finding): string {

@@ -14,8 +14,6 @@ import {
 import { createHash } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { execaSync } from 'execa';
 import { describeOldCode } from '#tools/cluster/old-code.js';
 import { copyRepository, npm } from '../end-to-end/releases/package.js';
 import { packageJson, repositoryFiles, ROOT, runNode, textOf } from './tree.js';
@@ -87,7 +85,7 @@ test('after changes and a failed build, the output is that of a first build', ()
   expect(updated).toEqual(hashesOfOutput());
 });
 
-test('an installation from a git URL fails, and names the right command', () => {
+test('an installation with --install-links fails, and names the right command', () => {
   // Without the dependencies, npm needs no registry.
   const cwd = join(project, 'repository');
   const { version, scripts } = packageJson();
@@ -96,11 +94,8 @@ test('an installation from a git URL fails, and names the right command', () => 
     join(cwd, 'package.json'),
     JSON.stringify({ name: 'relevo', type: 'module', version, scripts }),
   );
-  for (const words of ['init', 'add .', '-c user.name=a -c user.email=a commit --no-gpg-sign -m a'])
-    execaSync('git', words.split(' '), { cwd });
-  const url = `git+${pathToFileURL(cwd).href}`;
-  expect(() => npm(project, 'install', '--no-ignore-scripts', url)).toThrow(
-    'In a clone, run: npm run package',
+  expect(() => npm(project, 'install', '--no-ignore-scripts', '--install-links', cwd)).toThrow(
+    'run in the clone: npm run package',
   );
 });
 

@@ -31,7 +31,9 @@ const API_SERVER = 'results/kubernetes/kube-apiserver';
 
 /** The long tests in these folders only compute. Those of the simulator's command have time limits. */
 const COMPUTING = '(^|/)(simulator(?!/cluster/cli)|testing/(mutation|power-cuts))/';
-const OTHER_LONG_TESTS = `.long.test.ts --testPathIgnorePatterns '${COMPUTING}'`;
+/** It needs npm's registry. */
+const INSTALL_TEST = 'releases/installation.long';
+const OTHER_LONG_TESTS = `.long.test.ts --testPathIgnorePatterns '${COMPUTING}|${INSTALL_TEST}'`;
 /** In the background, a test may wait for a processor for many minutes. */
 const COMPUTING_TESTS = `'${COMPUTING}.*.long.test.ts' --maxWorkers=1 --testTimeout=3600000`;
 
@@ -78,6 +80,7 @@ export const CI: Plan = {
     faults('each-fault'),
     faults('each-fault-over-etcd'),
     needing('zsh', stage('zip', FROM_ZIP)),
+    jest('install', '', INSTALL_TEST),
     program('lab', '--short'),
   ],
   background: [
@@ -170,6 +173,7 @@ const FAULTS = [
 
 const INSTALLATION = [
   needing('zsh', stage('zip', `${FROM_ZIP} --with-tests`)),
+  jest('install', '', INSTALL_TEST),
   stage('smoke', 'npm run -s start -- --smoke --tls'),
   stage('scenarios', 'npm run -s scenario -- --fast --brief --all'),
   program('backup-check', '--cluster 64 --file 640 --log 192'),

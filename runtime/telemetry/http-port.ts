@@ -9,6 +9,7 @@ import { TLSSocket } from 'node:tls';
 import { listen } from '../rpc/server/connection-gate.js';
 import { http1Refusal } from '../rpc/server/protocol-detection.js';
 import { admit, type ConnectionLimit } from '../rpc/limits/connection-limit.js';
+import { answerAfterHalfClose, cancelAtHalfClose } from './half-close.js';
 import { failResponse, guardedHttp, HTTP_OPTIONS } from './http-boundary.js';
 import type { TlsIdentity } from '../tls/index.js';
 import type { Metrics } from './metrics.js';
@@ -67,6 +68,7 @@ export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort>
     PIPELINED_MAX,
   );
   const server = create(HTTP_OPTIONS, listener);
+  answerAfterHalfClose(server);
   limitConnections(server, options);
   const { host, port } = options;
   const boundPort = await listen(server, { host, port, exclusive: true });
@@ -98,9 +100,9 @@ function route(
       `${path.slice(0, QUOTED_PATH_MAX)} requires a client certificate of this cluster; /livez and /readyz do not\n`,
     );
   } else if (!HEALTH_PATHS.has(path) && path !== '/metrics') {
-    if (options.handleOtherPath?.(request, response, keepOpen) !== true) {
-      send(response, 404, 'no such page; try /livez, /readyz or /metrics\n');
-    }
+    if (options.handleOtherPath?.(request, response, keepOpen) === true)
+      cancelAtHalfClose(response);
+    else send(response, 404, 'no such page; try /livez, /readyz or /metrics\n');
   } else if (request.method !== 'GET' && request.method !== 'HEAD') {
     response.setHeader('allow', 'GET, HEAD');
     send(response, 405, `${path} accepts only GET requests\n`);

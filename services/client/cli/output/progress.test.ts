@@ -51,6 +51,7 @@ test('an import reports nothing with -o json', async () => {
 
 test('a slow backup, and the way back to it, say how far they are', async () => {
   await importFile();
+  world.cluster = { clusterId: 'relevo', servedBy: 'proxy', queued: 0, nodes: [] };
   expect(await reportsOf('backup', at('backup'))).toContain('read 0 MiB ...');
   await world.run('set', 'A', 'wrong');
   const reports = await reportsOf('import', at('backup'), '--all', '--prune', '--yes');

@@ -6,6 +6,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Socket } from 'node:net';
 import { WebSocketServer } from 'ws';
 import type { GrpcServer } from '#runtime/rpc/server/grpc-server.js';
+import { answerAfterHalfClose, cancelAtHalfClose } from '#runtime/telemetry/half-close.js';
 import { guardedHttp, HTTP_OPTIONS, send } from '#runtime/telemetry/index.js';
 import type { Endpoint } from '../dispatch.js';
 import { answerCall, createRefusal } from './calls.js';
@@ -87,24 +88,6 @@ function keepPauses(socket: Socket): void {
   socket.on('resume', () => {
     if (socket.isPaused()) socket.emit('pause');
   });
-}
-
-/** A client may end its half of the connection after its request, as `nc -N` does. Node would then end ours too. */
-function answerAfterHalfClose(server: Server): void {
-  Object.assign(server, { httpAllowHalfOpen: true });
-  server.on('connection', (socket: Socket) => (socket.allowHalfOpen = true));
-}
-
-/**
- * As in etcd, a half-close cancels a call of the API. It looks the same as a client that has left, whose watch or wait
- * for a lock would otherwise stay for ever.
- */
-function cancelAtHalfClose(response: ServerResponse): void {
-  const { socket } = response.req;
-  const end = (): void => void socket.end();
-  if (socket.readableEnded) end();
-  socket.once('end', end);
-  response.once('close', () => socket.off('end', end));
 }
 
 /** Returns the path without its query. The prefix /v3beta, which clients of etcd 3.3 use, becomes /v3. */

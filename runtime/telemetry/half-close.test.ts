@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import { startHttpPort, type HttpPort } from './http-port.js';
-import type { Metrics } from './metrics.js';
+import { Metrics } from './metrics.js';
 
 let port: HttpPort;
 let closed: Promise<unknown>;
@@ -14,7 +14,7 @@ beforeEach(async () => {
     host: '127.0.0.1',
     port: 0,
     notReady: () => null,
-    metrics: { text, contentType: 'text/plain' } as Metrics,
+    metrics: Object.assign(new Metrics({ node: 'ada' }), { text }),
     handleOtherPath(_request, response: ServerResponse, keepOpen) {
       keepOpen(0);
       closed = once(response, 'close');

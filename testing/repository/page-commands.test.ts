@@ -56,7 +56,7 @@ function problemsInBashOrZsh(command: string): string[] {
  * which matters if an option follows.
  */
 function worksOnWindows(line: string): boolean {
-  return /^(?:np[mx]|node|docker|etcdctl|git|relevo)(?: (?:"--"|--(?!.* -)|--\w[\w-]*|\w[\w./:-]*))*$/.test(
+  return /^(?:np[mx]|node|docker|etcdctl|git|relevo)(?: (?:"--"|--(?!.* -)|--\w[\w-]*|\w[\w./:+-]*))*$/.test(
     line,
   );
 }

@@ -7,7 +7,7 @@ const BATCH: Batch = [{ key: Buffer.from('a'), current: null, target: null }];
 function failingWith(error: RelevoError): Invocation {
   return {
     client: () => Promise.resolve({ txn: () => Promise.reject(error) }),
-    cli: { now: () => 0 },
+    cli: { now: () => 0, stderr: { isTerminal: false } },
     settings: { timeoutMs: 0 },
     signal: new AbortController().signal,
   } as unknown as Invocation;

@@ -130,6 +130,13 @@ describe('a node whose data is in the directory ada', () => {
     expect(start('ada', 'ada')).not.toThrow();
   });
 
+  test('does not start empty inside its own directory, whatever that is called', async () => {
+    await rename(path.join(root, 'ada'), path.join(root, 'data'));
+    expect(start('data/ada', 'ada')).toThrow(/set DATA_DIR=\S+data\b/);
+    expect(start('data/bob', 'bob', { nodeId: 2 })).not.toThrow();
+    expect(start('data/ada', 'ada', at(7787))).not.toThrow();
+  });
+
   test('does not stop another node, or that of another cluster', () => {
     expect(start('bob', 'bob', { nodeId: 2 })).not.toThrow();
     expect(start('web1', 'web1', { clusterName: 'shop' })).not.toThrow();

@@ -81,8 +81,8 @@ function refuseUnmeantName(absolute: string): void {
 
 /**
  * Throws `StartRefused` if the node would start empty, although its data is nearby: beside `dataDirectory` after a
- * change of NODE_NAME, or inside it if DATA_DIR names the parent. A node that has its own data looks nowhere else.
- * `list` returns the names in a directory.
+ * change of NODE_NAME, inside it if DATA_DIR names the parent, or in its parent after DATA_DIR=data was removed.
+ * A node that has its own data looks nowhere else. `list` returns the names in a directory.
  */
 export function refuseMisplacedData(config: PlaceOfNode, list = listIfReadable): void {
   const { dataDirectory, name, nodeId } = config;
@@ -94,7 +94,9 @@ export function refuseMisplacedData(config: PlaceOfNode, list = listIfReadable):
     ...(basename(dataDirectory) === name ? [dirname(dataDirectory)] : []),
   ];
   const nearby = parents.flatMap((parent) => list(parent).map((each) => join(parent, each)));
-  const found = nearby.find((directory) => hasDataOf(config, directory));
+  // A renamed directory was set aside.
+  const candidates = nearby.filter((each) => identityIn(each)?.name === basename(each));
+  const found = [...candidates, dirname(dataDirectory)].find((each) => hasDataOf(config, each));
   // Another process may have initialised the own directory during the search, which has then found it.
   if (found === undefined || hasOwnData()) return;
   throw new StartRefused(
@@ -109,8 +111,7 @@ type PlaceOfNode = OwnAddressConfig &
 
 function hasDataOf(config: PlaceOfNode, directory: string): boolean {
   const identity = identityIn(directory);
-  // A renamed directory was set aside.
-  if (identity?.nodeId !== config.nodeId || identity.name !== basename(directory)) return false;
+  if (identity?.nodeId !== config.nodeId) return false;
   if (clusterNameOf(identity.clusterId) !== config.clusterName) return false;
   // A node that could run beside this one belongs to a second cluster, unless this node has moved from there.
   return config.movedTo !== null || !canRunTogether(identity.address ?? '', ownAddress(config));

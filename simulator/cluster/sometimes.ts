@@ -30,6 +30,7 @@ export const SOMETIMES: readonly string[] = [
   'call ok',
   'call not-done',
   'call unknown',
+  'tokens seen',
   'snapshot abandoned',
   'snapshot in quarantine',
   'snapshot in several pieces',

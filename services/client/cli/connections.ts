@@ -11,7 +11,7 @@ import type { CliEnvironment } from './environment.js';
 const CLIENT_NAME = 'relevo';
 const CLOSE_TIMEOUT_MS = 1_000;
 const WAIT_MESSAGE_DELAY_MS = 1_000;
-const STATUS_TIMEOUT_MS = 1_000;
+const STATUS_TIMEOUT_MS = 3_000;
 
 export class Connections {
   readonly #cli: CliEnvironment;

@@ -51,7 +51,7 @@ import type { Command } from '../command.js';
 const ROLES: readonly HostRole[] = ['node', 'proxy', 'client'];
 /** As `engines` in package.json. */
 const NODE_MIN = '20.12';
-const STATUS_TIMEOUT_MS = 1_000;
+const STATUS_TIMEOUT_MS = 3_000;
 
 type DoctorOptions = Partial<Record<'as' | 'endpoints' | 'node', string>>;
 

@@ -70,6 +70,7 @@ test.each([
   ],
   ['a.json', '{"backup":{"hour":3}}', { 'backup/hour': '3' }],
   ['a', '{"export":{"format":"csv"}}', { 'export/format': 'csv' }],
+  ['a.yml', '---\n# note\n---\na: 1\n---\n', { a: '1' }],
   ['a', '{"snapshot":true}', { snapshot: 'true' }],
   ['a', '{ // note\n"a": 1}', { a: '1' }],
   [
@@ -156,7 +157,10 @@ test.each([
   ['a.yml', 'line 2: it has a no-break space', 'a:\n  b:\u00a0x\n  c: 1'],
   ['a.json', 'invalid symbol U+201C', '{"a": “b”}'],
   ['a.json', 'expected an object', '[1]'],
-  ['a.json', 'the file has no keys', '[]\n'],
+  ['a.env', 'the file has no keys', ''],
+  ['a', 'the file has no keys', ''],
+  ['a.json', 'add --format json', '{"count": 3}'],
+  ['a.yml', 'line 2: it begins with a byte order mark', '\ufeffa: 1\n\ufeffb: 2'],
   ['a.json', 'line 2: the key a/b is also in', '{"a/b": 1,\n"a": {"b": 2}}'],
   ['a', 'surrogate', '[{"key": "\\ud800", "flags": 0, "value": ""}]'],
 ])('refuses %s with "%s"', async (name, problem, text) => {
@@ -188,6 +192,18 @@ test.each([
   expect(out + err).not.toContain('s3cret');
   expect([exit, await state()]).toEqual([2, { 'app/PASSWORD': 'old' }]);
 });
+
+test.each(['consul', 'json', 'yaml', 'text'])(
+  'an empty export as %s imports nothing, and cannot prune',
+  async (format) => {
+    const text = format === 'consul' ? '[]\n' : (await run(`export --format ${format}`)).out;
+    await client.put('a', 1);
+    expect((await importFile(`a.${format}`, text)).exit).toBe(0);
+    for (const options of ['--all --prune', '--prefix app/'])
+      expect((await importFile(`a.${format}`, text, options)).exit).toBe(2);
+    expect(await state()).toEqual({ a: '1' });
+  },
+);
 
 test('--document chooses one document of a YAML file', async () => {
   const text = '# note\n---\na: 1\n---\nb: 2\n---\nc: !Ref a';

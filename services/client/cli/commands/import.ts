@@ -46,8 +46,10 @@ export const importKeys: Command<[string], ImportOptions> = {
     const read = await readImportFile(invocation, file, named ?? ALL_KEYS, options);
     const entries = move === null ? read : read.map((entry) => moveEntry(entry, move));
     if (entries[0]?.key.length === 0) throw invalid(file, 'an empty name needs --into PREFIX');
-    // A failed program in a pipe leaves an empty input, for which --prune would delete everything.
-    if (entries.every(hasLease)) throw new PreconditionFailed(explainNoKeys(entries, options));
+    // An empty export is valid. But it may come from a wrong prefix, and --prune would then delete everything.
+    const isHarmless = entries.length === 0 && !options.prune && options.prefix === undefined;
+    if (entries.every(hasLease) && !isHarmless)
+      throw new PreconditionFailed(explainNoKeys(entries, options));
     const plan = options.prune
       ? await planState(invocation, scope ?? ALL_KEYS, entries)
       : await planSteps(invocation, stepsToCreate(entries), /* overwrite */ true);
@@ -58,7 +60,8 @@ export const importKeys: Command<[string], ImportOptions> = {
 function explainNoKeys(entries: readonly Entry[], { prefix }: ImportOptions): string {
   if (entries.length > 0)
     return 'all these keys have a lease or a time to live, and import leaves such keys alone';
-  if (prefix === undefined) return 'the file has no keys; nothing was changed';
+  if (prefix === undefined)
+    return 'the file has no keys, so --prune would delete all; nothing was changed';
   return 'the file has no such key. --prefix selects keys of the file, and --into says where they go';
 }
 

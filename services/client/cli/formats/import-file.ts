@@ -94,7 +94,22 @@ async function* readEntries(
   if (head.startsWith('# outdated '))
     invocation.print.note(`${name} is marked as outdated: it may lack the newest writes`);
   const bytes = tryRead(name, () => readFileSync(path));
-  yield* await parse(options.format ?? detectFormat(name, head), bytes, name, options);
+  const format = options.format ?? detectFormat(name, head);
+  const entries = await parse(format, bytes, name, options);
+  if (entries.length === 0) checkEmpty(format, head, name);
+  yield* entries;
+}
+
+/** Only input with a visible end, such as `[]`, is surely empty. A failed program in a pipe leaves no keys either. */
+function checkEmpty(format: Format, head: string, name: string): void {
+  if (format === 'env' || (format === 'text' && !head.startsWith(EXPORT_HEADER)))
+    throw invalid(name, 'the file has no keys');
+  // Settings such as `{"count": 3}` look the same.
+  if (format === 'etcdctl')
+    throw invalid(
+      name,
+      'as output of etcdctl, the file has no keys. For settings, add --format json',
+    );
 }
 
 /** Only a name tells `.env` and YAML from our own text: a line such as `a = "1"` would have another value in each. */

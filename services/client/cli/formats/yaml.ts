@@ -111,13 +111,16 @@ class YamlFile {
   }
 
   #choose(documents: readonly Document.Parsed[], number: number | undefined): Document {
-    const [first, second] = documents;
+    // A spare `---` adds an empty document.
+    const [first, second] = documents.filter(
+      ({ contents, errors }) => errors.length > 0 || !isScalar(contents) || contents.source !== '',
+    );
     if (first === undefined) throw invalid(this.#name, 'it has no keys');
     if (number === undefined && second !== undefined) {
       const problem = `a second document begins. Choose one with --document N, from 1 to ${documents.length}`;
       throw invalid(this.#locate(second.range[0]), problem);
     }
-    const chosen = documents[(number ?? 1) - 1];
+    const chosen = number === undefined ? first : documents[number - 1];
     if (chosen !== undefined) return chosen;
     throw invalid(this.#name, `it has no document ${number}; the last one is ${documents.length}`);
   }
@@ -164,6 +167,11 @@ class YamlFile {
         throw this.#invalid(key, `a name must be text, so this may be a template; ${ADD_QUOTES}`);
       const name = this.#textOf(key);
       if (key.type === 'PLAIN' && FALSE_SPACE.test(name)) throw this.#invalid(key, USE_SPACES);
+      if (key.type === 'PLAIN' && name.startsWith('\ufeff'))
+        throw this.#invalid(
+          key,
+          'it begins with a byte order mark, as from joined files; remove that',
+        );
       if (ownNames.has(name)) throw this.#invalid(key, `the name "${name}" comes a second time`);
       ownNames.add(name);
       if (name === '<<' && key.type === 'PLAIN') this.#merge(fields, value, depth + 1);

@@ -39,6 +39,7 @@ test.each([
   ['    cluster', '  cluster', '4:1'],
   ['    cluster', 'cluster', '4:1'],
   ['    kill', '   kill', '11:1'],
+  ['    until leader\n    kill', '  until leader as L\n  kill', '10:1'],
   ['## killed:', '##killed:', '6:1'],
   ['> The others', '> on: The others', '8:1'],
   ['    until leader\n    kill leader   # SIGKILL', '', '6:1'],
@@ -46,6 +47,20 @@ test.each([
   expect(() => parseLesson(FILE.replace(right, wrong))).toThrow(
     new RegExp(`^mine[.a-z]*:${place}:`),
   );
+});
+
+test.each([
+  '- Two nodes are left:\n  - one of them wins.',
+  '1. The others\n   wait for a timeout, and\n   get no heartbeat from it.',
+  ' Its process ends.',
+  '  # of nodes: 3',
+  'In this\ncluster ada is the leader.',
+])('%j is a text, and no statement with a wrong indent', (text) => {
+  const file = FILE.replace('Its process ends.', text);
+  const { scenario, texts } = splitLesson('mine', file);
+  expect(parseScenario('mine', scenario).steps[0]?.statements).toHaveLength(2);
+  expect(texts).toContain(text);
+  expect(() => parseLesson(file.replace('    kill', '   kill'))).toThrow('"   kill leader');
 });
 
 test('blank lines may come before the title', () => {

@@ -14,6 +14,7 @@
  *         until leader
  *         kill leader
  */
+import { parseScenario } from './parser.js';
 import { ScenarioError } from './scenario-error.js';
 
 export interface LessonFile {
@@ -24,8 +25,8 @@ export interface LessonFile {
 
 const STATEMENT = /^(?: {4}| {0,3}\t)/;
 const STEP = /^## ([a-z][a-z0-9-]*):/;
-/** Such a line is neither a statement nor clearly a text. As a text, a statement would silently not run. */
-const WRONG_INDENT = /^(?: {1,3}\S|cluster ada\b)/;
+/** Such a line is a text, such as the rest of a list's item, or else a statement that would silently not run. */
+const DOUBTFUL_INDENT = /^(?: {1,3}[a-z]|cluster ada\b)/;
 
 /**
  * Splits a lesson that a user has opened in the dashboard into its scenario and its texts. Both parts keep the lines
@@ -34,19 +35,32 @@ const WRONG_INDENT = /^(?: {1,3}\S|cluster ada\b)/;
 export function splitLesson(name: string, file: string): LessonFile {
   if (isPlainScenario(file)) return { scenario: file, texts: null };
   const lines = file.split(/\r?\n/);
-  const wrong = lines.findIndex((line) => WRONG_INDENT.test(line));
-  if (wrong >= 0) {
-    const expected = 'four spaces before a statement, or none before a text';
-    throw new ScenarioError(name, wrong + 1, 1, expected, JSON.stringify(lines[wrong]));
-  }
-
   const scenario = lines.map((line) => {
     const step = STEP.exec(line)?.[1];
     if (step !== undefined) return `step ${step}`;
     return STATEMENT.test(line) ? line : '';
   });
+  const wrong = lines.findIndex(
+    (line, at) => DOUBTFUL_INDENT.test(line) && parsesLine(scenario.with(at, line), at + 1),
+  );
+  if (wrong >= 0) {
+    const expected = 'four spaces before a statement, or none before a text';
+    throw new ScenarioError(name, wrong + 1, 1, expected, JSON.stringify(lines[wrong]));
+  }
+
   const texts = lines.map((line) => (STATEMENT.test(line) ? '' : line));
   return { scenario: scenario.join('\n'), texts: texts.join('\n') };
+}
+
+/** Whether the parser gets past the line with this number. */
+function parsesLine(scenario: readonly string[], number: number): boolean {
+  try {
+    parseScenario('', scenario.join('\n'));
+    return true;
+  } catch (error) {
+    if (!(error instanceof ScenarioError)) throw error;
+    return error.line > number;
+  }
 }
 
 /** No single mistake may change the answer, because the wrong parser would blame a correct line. */

@@ -24,6 +24,7 @@ test('no node is shown as alive while the proxy is silent', () => {
         queued: 0,
         reads: 1,
         writes: 1,
+        lastHold: { agoMs: 10, durationMs: 30, requests: 4 },
         routes: [{ node: 1, health: 'healthy', getsReads: true, reads: 1, writes: 1 }],
       },
     ],
@@ -34,4 +35,5 @@ test('no node is shown as alive while the proxy is silent', () => {
   expect(shown).toMatchObject({ examined: 0, health: undefined, faults: [] });
   expect(shown.links[0]).toMatchObject({ open: false, sent: [] });
   expect(shown.proxies[0]).toMatchObject({ up: false, leader: 0, routes: [] });
+  expect(shown.proxies[0]?.lastHold).toBeUndefined();
 });

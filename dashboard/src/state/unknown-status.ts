@@ -21,6 +21,7 @@ export function markUnknown(status: ClusterStatus): ClusterStatus {
       leader: 0,
       queued: 0,
       routes: [],
+      lastHold: undefined,
     })),
     flights: [],
     faults: [],

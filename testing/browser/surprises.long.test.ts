@@ -117,13 +117,23 @@ needsChromium('the dashboard', () => {
     await save(watched);
     expect(await other.get('bind')).toEqual({ ...first, value: 'a\r\nb\r\nc' });
 
+    // Neither an undone paste nor lines that move within the field change the line ends.
+    await watched.press('edit');
+    await page.locator('textarea').press('Control+a');
+    await paste(page, 'x\ny');
+    await pressKeys(page, ['Control+z', 'Control+Home', 'Shift+ArrowDown']);
+    await shows(page.locator('.editor'), '7 B · CRLF');
+    await pressKeys(page, ['Control+x', 'ArrowDown', 'Control+v']);
+    await save(watched);
+    expect((await other.get('bind'))?.value).toBe('b\r\na\r\nc');
+
     await watched.press('edit');
     await page.locator('textarea').press('Control+End');
     await paste(page, '\nd');
     await page.getByText('mixed line ends').waitFor();
     await lifetime.selectOption('remove');
     await save(watched);
-    expect(await other.get('bind')).toEqual({ value: 'a\r\nb\r\nc\nd', lease: '0' });
+    expect(await other.get('bind')).toEqual({ value: 'b\r\na\r\nc\nd', lease: '0' });
 
     // A new time to live has the same guard as a value, and never takes a key from its lease.
     const { ID } = await other.call<{ ID: string }>('lease/grant', { TTL: 600 });

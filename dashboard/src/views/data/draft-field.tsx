@@ -55,18 +55,31 @@ export function DraftField({ draft, value, caret, isChanged, onChange, onError }
 
   // The field has not changed the line ends of inserted text yet. The browser inserts it, so that undo works.
   const insertedLineEnd = useRef<LineEnd | null>(null);
+  // The clipboard gets the system's line ends. Lines that come back from it must not make the text mixed.
+  const copied = useRef('');
+  const onCopy = ({ currentTarget: field }: { currentTarget: HTMLTextAreaElement }): void => {
+    copied.current = field.value.slice(field.selectionStart, field.selectionEnd);
+  };
   const beforeInsert = (event: Event, inserted: string): void => {
     if (draft.format !== 'text' || textarea.current === null || !/[\r\n]/.test(inserted)) return;
     const { value: text, selectionStart, selectionEnd } = textarea.current;
     const kept = [text.slice(0, selectionStart), text.slice(selectionEnd)];
     const result = kept.map((part) => withLineEnd(part, draft.lineEnd)).join(inserted);
     insertedLineEnd.current = detectLineEnd(result);
-    if (insertedLineEnd.current !== null) return;
+    if (insertedLineEnd.current !== null || withLineEnd(inserted, '\n') === copied.current) return;
     event.preventDefault();
     onChange(toDraft(fromText(result)));
   };
-  const onInput = (text: string): void => {
-    onChange({ ...draft, text, lineEnd: insertedLineEnd.current ?? draft.lineEnd });
+  // The browser's undo restores only the text. These are the line ends, by the kind of input and the restored text.
+  const restored = useRef(new Map<string, LineEnd>()).current;
+  const onInput = (text: string, inputType: string): void => {
+    const lineEnd =
+      insertedLineEnd.current ?? restored.get(`${inputType} ${text}`) ?? draft.lineEnd;
+    if (insertedLineEnd.current !== null && lineEnd !== draft.lineEnd) {
+      restored.set(`historyUndo ${draft.text}`, draft.lineEnd);
+      restored.set(`historyRedo ${text}`, lineEnd);
+    }
+    onChange({ ...draft, text, lineEnd });
     insertedLineEnd.current = null;
   };
 
@@ -141,11 +154,13 @@ export function DraftField({ draft, value, caret, isChanged, onChange, onError }
           spellcheck={false}
           autocapitalize="off"
           value={draft.text}
+          onCopy={onCopy}
+          onCut={onCopy}
           onPaste={(event) => beforeInsert(event, event.clipboardData?.getData('text/plain') ?? '')}
           onBeforeInput={(event) => {
             if (event.data?.includes('\r') === true) beforeInsert(event, event.data);
           }}
-          onInput={(event) => onInput(event.currentTarget.value)}
+          onInput={(event) => onInput(event.currentTarget.value, event.inputType)}
         />
       )}
     </>

@@ -104,6 +104,7 @@ const SAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   LOG_FORMAT: ['json', 'pretty'],
   REFLECTION: ['true', 'false'],
   RELEVO_ENDPOINTS: ['127.0.0.1:1', '127.0.0.1:2'],
+  RELEVO_PROXY_ONLY: ['true', 'false'],
   RELEVO_TIMEOUT: ['2s', '3s'],
   RELEVO_CONSISTENCY: ['stale', 'linearizable'],
   RELEVO_USER: ['ada:secret', 'bob:secret'],

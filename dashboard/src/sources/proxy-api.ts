@@ -7,6 +7,8 @@ import { t } from '../texts/translations.js';
 
 const LOGIN_KEY = 'relevo-login';
 const NO_ANSWER_TEXT = 'the proxy does not answer; try again when it is back';
+/** A healthy proxy also holds a request while there is no leader. */
+const TOO_LATE_TEXT = 'the proxy does not answer in time; the cluster may have no leader';
 const OUTCOME_UNKNOWN_TEXT =
   'the proxy has not answered, so it is unknown whether this was done; check before you try again';
 const CLUSTER_SILENT_TEXT =
@@ -150,6 +152,8 @@ export class ProxyApi {
   }
 }
 
+class TooLate extends Error {}
+
 /** Aborts a request whose response does not begin in time. A request that the browser has queued is then never sent. */
 function fetchInTime(
   url: string,
@@ -161,14 +165,19 @@ function fetchInTime(
   const timer = setTimeout(() => timeout.abort(), timeoutMs + uploadMs);
 
   const signal = init.signal ? AbortSignal.any([init.signal, timeout.signal]) : timeout.signal;
-  return fetch(url, { ...init, signal }).finally(() => clearTimeout(timer));
+  return fetch(url, { ...init, signal })
+    .catch((error: unknown) => {
+      throw timeout.signal.aborted ? new TooLate() : error;
+    })
+    .finally(() => clearTimeout(timer));
 }
 
 /** Returns a handler that replaces the browser's "failed to fetch" by an error that says what to do. */
 const explainFailure =
   ({ changes }: Request) =>
   (cause: unknown): never => {
-    throw new Error(t(changes ? OUTCOME_UNKNOWN_TEXT : NO_ANSWER_TEXT), { cause });
+    const readText = cause instanceof TooLate ? TOO_LATE_TEXT : NO_ANSWER_TEXT;
+    throw new Error(t(changes ? OUTCOME_UNKNOWN_TEXT : readText), { cause });
   };
 
 /** For each chunk of a streamed response, yields the lines that it completes. */

@@ -291,6 +291,10 @@ export const DATA_TEXTS = {
     'el navegador no permite copiar',
     'le navigateur ne permet pas de copier',
   ],
+  'the proxy does not answer in time; the cluster may have no leader': [
+    'el proxy no responde a tiempo; puede que el clúster no tenga líder',
+    'le proxy ne répond pas à temps ; le cluster n’a peut-être pas de leader',
+  ],
   'the proxy does not answer; try again when it is back': [
     'el proxy no responde; inténtelo de nuevo cuando vuelva',
     'le proxy ne répond pas ; réessayez à son retour',

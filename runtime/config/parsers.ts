@@ -187,6 +187,8 @@ function formatBytes(bytes: number): string {
 }
 
 function parseWholeMs(text: string, defaultUnit?: string): number | null {
+  // A capital M alone often means months, so it must not become minutes.
+  if (/M\s*$/.test(text)) return null;
   const ms = durationToMs(text.toLowerCase(), defaultUnit);
   return Number.isInteger(ms) ? ms : null;
 }

@@ -1,5 +1,5 @@
 /**
- * The limits of what the command reads, which docs/limits.md states. Input is held in memory, so an endless pipe or a
+ * The limits of what the command reads, which docs/clients.md states. Input is held in memory, so an endless pipe or a
  * wrong file would otherwise end in a crash. Each limit follows from the memory that its parser needs.
  */
 import { buffer } from 'node:stream/consumers';

@@ -30,7 +30,7 @@ function termsOfStalls(seed: number, stallMs: number): number[] {
   });
 }
 
-// After a lost packet, TCP delivers nothing for 200 ms and a round trip. docs/limits.md names this limit.
+// After a lost packet, TCP delivers nothing for 200 ms and a round trip. docs/performance.md names this limit.
 // This is a measured rate: with the longer stall, about one run in five needs more terms.
 test.each([
   [150, 0],

@@ -32,7 +32,7 @@ export function mustDeliver(world: World, withinMs: number): void {
 }
 
 /**
- * A known limit (docs/limits.md): delays above the proxy's timeout for reads move a watch from node to node. Only on
+ * A known limit (docs/performance.md): delays above the proxy's timeout for reads move a watch from node to node. Only on
  * such a network, the time counts from the last move, up to `AFTER_FAULTS_MS` in all.
  */
 function deliveryDeadline(

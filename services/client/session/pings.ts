@@ -51,7 +51,9 @@ export class Pings {
   onReply(now: number): void {
     const stopwatch = this.#pendingPing?.stopwatch;
     stopwatch?.step(now);
-    if (stopwatch !== undefined) this.#recordRtt(stopwatch.elapsedMs, now);
+    // An overdue answer may end a stall. If it counted in full, each stall would triple the time to notice the next.
+    const rttMsMax = this.#isOverdue ? TIMEOUT_MS_MIN : Infinity;
+    if (stopwatch !== undefined) this.#recordRtt(Math.min(stopwatch.elapsedMs, rttMsMax), now);
     const backoffResetAt =
       this.#connectedAt + BACKOFF_RESET_TIMEOUTS * TIMEOUT_MS_MIN * this.#backoffFactor;
     if (now >= backoffResetAt) this.#backoffFactor = 1;

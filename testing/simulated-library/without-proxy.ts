@@ -20,8 +20,13 @@ export async function outliveProxies(world: LibraryWorld, all: readonly Program[
     else proxy.crash('is switched off');
   }
   for (const [program, error] of await callFromEach(world, programs)) {
-    // A login also fails if the administrator sets the password while it is checked.
-    const hasFailed = error !== null && error.outcome !== 'refused';
+    // A login also fails if the administrator sets the password while it is checked. A program closes at any moment.
+    // And some worlds have sessions that are no longer than this test's pause; real ones last a minute.
+    const isExcused =
+      error?.outcome === 'refused' ||
+      !program.isOpen ||
+      (error?.code === 'session-expired' && world.plan.sessionTimeoutMs <= CALM_MS);
+    const hasFailed = error !== null && !isExcused;
     program.check('a program outlives its proxies', !hasFailed, error?.message ?? '');
     if (error === null) world.note('call succeeds without a proxy');
   }

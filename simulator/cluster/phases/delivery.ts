@@ -32,8 +32,8 @@ export function mustDeliver(world: World, withinMs: number): void {
 }
 
 /**
- * A known limit (docs/performance.md): delays above the proxy's timeout for reads move a watch from node to node. Only on
- * such a network, the time counts from the last move, up to `AFTER_FAULTS_MS` in all.
+ * A known limit (docs/performance.md): delays above the proxy's timeout for reads move a watch from node to node. Only
+ * on such a network, the time counts from the last move, up to `AFTER_FAULTS_MS` in all.
  */
 function deliveryDeadline(
   { plan, requestsMovedAt }: World,

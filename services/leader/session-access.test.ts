@@ -2,6 +2,7 @@ import { Outcome, RequestKind, type Request } from '#core/envelope/frames.js';
 import { loggedRequestId } from '#core/diagnostics/request-id.js';
 import { encodeRequest } from '#services/client/session/encoded-request.js';
 import { LoneLeader } from '#services/node/testing/leader.js';
+import { LONG_TEXT_LENGTH, PAUSE_MS } from './long-proposal.js';
 
 const { write, keepAlive, closeSession, openSession } = RequestKind;
 const ADA = { caller: { certificate: 'ada' } };
@@ -171,6 +172,23 @@ test('a busy leader keeps a write without a user out of the log, unless an earli
   leader.send(write, { ...attempt, session, caller: { certificate: 'ada' } });
   leader.askAll(write, stranger);
   expect(leader.log).toHaveLength(3);
+});
+
+test('an idle leader does not refuse the retry of a very long write that is not in the log yet', () => {
+  const limits = { requestBytesMax: 2 * LONG_TEXT_LENGTH, txnOperationsMax: 9 };
+  const node = new LoneLeader(100, {}, 0, limits);
+  node.addUsers('ada');
+  const attempt = { ...put(node.open(PROXY), 1, 'v'.repeat(LONG_TEXT_LENGTH)), ...PROXY };
+  const { revision } = node.store;
+  node.send(write, { ...attempt, ...ADA });
+  const replies = node.askAll(write, { ...attempt, caller: { token: 'ended' } });
+
+  for (let now = 0; node.leader.unfinished > 0; now += PAUSE_MS) {
+    node.leader.proposals.tick(now);
+    replies.push(...node.settle(), ...node.pass(1));
+  }
+  expect(node.store.revision).toBe(revision + 1);
+  expect(replies.map(({ code }) => code)).toEqual(['', '']);
 });
 
 test.each(['read', 'staleRead'] as const)(

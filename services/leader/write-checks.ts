@@ -94,14 +94,13 @@ export class WriteChecks {
     write: Write,
     { store, unapplied }: RequestContext,
   ): Refused | null {
-    if (unapplied === 0) return store.authorizeWrite(write);
-
     // A busy leader always has unapplied entries, and callers without a login must not fill its log.
     const lacksLogin = store.auth.enabled && !isLoggedIn(write.user);
-    if (lacksLogin && !this.#dependencies.proposals.hasAttempt(source))
-      return store.authorizeWrite(write);
+    if (unapplied > 0 && !lacksLogin) return null;
 
-    return null;
+    // Even if all entries are applied, an earlier attempt may be on its way to the log (`long-proposal.ts`).
+    const refusal = store.authorizeWrite(write);
+    return refusal !== null && this.#dependencies.proposals.hasAttempt(source) ? null : refusal;
   }
 
   deny(source: WriteSource, { caller }: Request, write: Write, refusal: Refused): void {

@@ -34,7 +34,7 @@ export class LoneLeader {
   #lastId = 0;
   #now = 0;
 
-  constructor(sessionsMax = 100, otherPorts: Partial<Ports> = {}, unapplied = 0) {
+  constructor(sessionsMax = 100, otherPorts: Partial<Ports> = {}, unapplied = 0, limits = LIMITS) {
     const ports: Ports = {
       digest: (token) => token,
       disk: { submit: () => undefined },
@@ -54,7 +54,7 @@ export class LoneLeader {
       readTimeoutMs: 30_000,
       leader: LEADER,
       bounds: { ...CLIENT_BOUNDS, sessionsMax },
-      limits: LIMITS,
+      limits,
       partKeys: 2,
     });
     const counters = new ReplicaCounters();

@@ -68,6 +68,13 @@ describe('a very long command', () => {
     expect(proposals.hasLongCommand).toBe(false);
   });
 
+  test('is not replaced by a second one, which is queued at once', () => {
+    const { proposals, addLong } = newProposals();
+    addLong(1);
+    addLong(2);
+    expect(proposals.listRequests().map(({ id }) => id)).toEqual([2, 1]);
+  });
+
   test('is refused if its text does not read back, and the other proposals stay', () => {
     const { proposals, open, addLong, answers } = newProposals();
     open(1);

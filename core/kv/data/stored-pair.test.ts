@@ -1,6 +1,8 @@
 import fc from 'fast-check';
 import { KeyValue, RangeResponse } from '#proto/generated/messages.js';
 import { encode, int64Of } from '../../protobuf/index.js';
+import { encodeResponse } from '../operations/index.js';
+import { range } from '../testing/driver.js';
 import { fromBytes } from '../text/conversions.js';
 import {
   compareKeyAt,
@@ -52,6 +54,19 @@ test('a stored pair without its value equals the plain pair without it, also in 
       expect(plainPair(found)).toEqual(expected);
       expect(encode(RangeResponse, { kvs: [encodable(found)] })).toEqual(
         encode(RangeResponse, { kvs: [expected] }),
+      );
+    }),
+  );
+});
+
+test('a response of only keys has no leases, unless it is sorted by value', () => {
+  fc.assert(
+    fc.property(pairs, fc.constantFrom('mod', 'value'), (pair, sortTarget) => {
+      const found = [stored(pair)[0].withoutValue()];
+      const result = { kind: 'range', revision: 1, pairs: found, more: false, count: 1 } as const;
+      const kvs = [{ ...pair, value: '', lease: sortTarget === 'value' ? pair.lease : 0 }];
+      expect(encodeResponse(range('a', 'b', { keysOnly: true, sortTarget }), result)).toEqual(
+        encode(RangeResponse, { header: { revision: 1 }, kvs, count: 1 }),
       );
     }),
   );

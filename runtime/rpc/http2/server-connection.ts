@@ -70,8 +70,8 @@ const CHECKS_PER_TIMEOUT = 4;
  * The rate limit for rapid resets (CVE-2023-44487): calls that the client cancels within two ticks. Such calls cause
  * work, but escape flow control. Above the limit, each reset pauses reading for RESET_DELAY_MS.
  *
- * A call that has waited for a response does not count, because it has held its place like any complete call. etcd's Go
- * client ends each single keep-alive in that way.
+ * A call that was answered before its reset does not count, because it has held its place like any complete call.
+ * etcd's Go client ends each single keep-alive in that way.
  */
 const RESET_BURST = 5_000;
 const RESETS_PER_SECOND = 2_000;

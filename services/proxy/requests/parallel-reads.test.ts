@@ -91,6 +91,12 @@ test('the second attempt goes elsewhere if the follower is lost', () => {
   expect(bench.takeSent(3)).toMatchObject([READ_INDEX]);
 });
 
+test('a watch with a position uses ReadIndex, after which its node compares the histories', () => {
+  const bench = threeNodes();
+  bench.request(CLIENT, read(1, { kind: RequestKind.watch, position: Uint8Array.of(8, 1) }));
+  expect(bench.takeSent(2)).toMatchObject([{ kind: RequestKind.watch, takesEvidence: undefined }]);
+});
+
 describe('a watch whose first message is held', () => {
   const WATCH_AGAIN = { kind: RequestKind.watch, takesEvidence: undefined };
 

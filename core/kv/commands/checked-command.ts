@@ -83,7 +83,8 @@ function findDifference(a: unknown, b: unknown): string | null {
     return a === b ? null : '';
   }
   let fieldCountDifference = 0;
-  for (const name in a) {
+  // With `for ... in`, V8 discards the optimised code of this function again and again.
+  for (const name of Object.keys(a)) {
     const value = (a as Fields)[name];
     const otherValue = (b as Fields)[name];
     const path = value === otherValue ? null : findDifference(value, otherValue);
@@ -91,6 +92,6 @@ function findDifference(a: unknown, b: unknown): string | null {
     if (value !== undefined) fieldCountDifference++;
   }
   // If the counts differ, `b` has an extra field. Counting is faster than looking each name up.
-  for (const name in b) if ((b as Fields)[name] !== undefined) fieldCountDifference--;
+  for (const value of Object.values(b)) if (value !== undefined) fieldCountDifference--;
   return fieldCountDifference === 0 ? null : '';
 }

@@ -1,5 +1,5 @@
 /** The one parser of addresses, for the settings, the commands and the library. */
-import { isIP } from 'node:net';
+import { isIPv6 } from 'node:net';
 
 export const PORT_MAX = 65_535;
 /** The port of a proxy, and etcd's port for clients. */
@@ -13,7 +13,7 @@ interface Endpoint {
 
 /** Parses `host` or `host:port`. An IPv6 address needs brackets before a port. Returns null if the text is invalid. */
 export function parseEndpoint(text: string, defaultPort = CLIENT_PORT): Endpoint | null {
-  if (isIP(text) === 6) return { host: text, port: defaultPort };
+  if (isIpv6(text)) return { host: text, port: defaultPort };
   const [, inBrackets, name = '', digits] =
     /^(?:\[(.+)\]|([^:]+))(?::(\d{1,5}))?$/.exec(text) ?? [];
   const [host, port] = [inBrackets ?? name, Number(digits ?? defaultPort)];
@@ -46,5 +46,11 @@ export function hostOf(endpoint: string): string {
 }
 
 export function isHost(text: string): boolean {
-  return isIP(text) !== 0 || /^[a-z0-9]([a-z0-9._-]{0,252}[a-z0-9])?\.?$/i.test(text);
+  // The pattern of a name also fits an IPv4 address.
+  return /^[a-z0-9]([a-z0-9._-]{0,252}[a-z0-9])?\.?$/i.test(text) || isIpv6(text);
+}
+
+/** Node's own test takes 5 ms at its first calls, which a short command notices. Each such address has two colons. */
+function isIpv6(text: string): boolean {
+  return text.indexOf(':') !== text.lastIndexOf(':') && isIPv6(text);
 }

@@ -72,7 +72,8 @@ export class OwnMember {
   async find(members: Members, endpoints: readonly string[]): Promise<MemberDescription | null> {
     const candidates = endpoints.filter((each) => findMemberBeside(each, members) !== null);
     // The first match wins, so that the slow lookup of a dead host's name delays nothing.
-    this.#endpoint ??= await Promise.any(candidates.map(this.#requireOwn)).catch(() => undefined);
+    if (candidates.length > 0)
+      this.#endpoint ??= await Promise.any(candidates.map(this.#requireOwn)).catch(() => undefined);
     return this.#endpoint === undefined ? null : findMemberBeside(this.#endpoint, members);
   }
 

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { buildDashboard } from '../../dashboard/build.js';
-import { BUNDLED_PROTOS, COMMONJS_OPTIONS, GRPC_PART, PROGRAM_OPTIONS } from '../package/bundle.js';
+import { BUNDLED_PROTOS, COMMONJS_OPTIONS, PARTS, PROGRAM_OPTIONS } from '../package/bundle.js';
 import { Output } from './output.js';
 import { filesIn, sources } from './sources.js';
 
@@ -29,7 +29,7 @@ export async function buildAll({ withTypes }) {
   const { version, type, imports } = JSON.parse(readFileSync('package.json', 'utf8'));
   output.write('dist/package.json', JSON.stringify({ version, type, imports }));
 
-  for (const entryPoints of [[...SERVICES, GRPC_PART], COMMANDS]) {
+  for (const entryPoints of [[...SERVICES, ...PARTS], COMMANDS]) {
     await output.bundle({
       ...PROGRAM_OPTIONS,
       entryPoints,

@@ -78,10 +78,20 @@ export const PROGRAM_OPTIONS = {
 };
 
 /**
- * An entry point beside the services that nothing starts. It gives grpc-js a chunk of its own. A node compiles each
- * chunk at once, and one larger chunk would cost it 5 MiB of memory for good.
+ * Entry points beside the services that nothing starts. Each gives its module a chunk of its own. A node compiles each
+ * chunk at once, and the memory for that stays with the process: 10 MiB more with three large chunks.
  */
-export const GRPC_PART = { in: '@grpc/grpc-js', out: 'grpc' };
+export const PARTS = [
+  '@grpc/grpc-js',
+  '@grpc/proto-loader',
+  'protobufjs',
+  'winston',
+  'prom-client',
+  './core/kv/index.ts',
+  './core/raft/index.ts',
+  './core/storage/index.ts',
+  './services/node/replica.ts',
+].map((module, at) => ({ in: module, out: `part-${at}` }));
 
 /** The .proto files of these two packages, and where a bundle needs them. */
 export const BUNDLED_PROTOS = [
@@ -130,7 +140,7 @@ export async function bundlePackage() {
       outExtension: { '.js': '.mjs' },
       chunkNames,
     });
-  const services = await bundlePrograms([...SERVICES.map(entryOf), GRPC_PART], 'shared-[hash]');
+  const services = await bundlePrograms([...SERVICES.map(entryOf), ...PARTS], 'shared-[hash]');
   const commands = await bundlePrograms(COMMANDS.map(entryOf), 'command-[hash]');
   const modules = await build({
     ...LIBRARY_OPTIONS,

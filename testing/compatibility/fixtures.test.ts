@@ -20,7 +20,7 @@ import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js'
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: 'cb63833505508059ea168e41a1628668471edc1b631054e600e5c756e475101a',
+    sha256: '169e9a99d99ea9e7557422421813ecde7a8c6efda9cfd910eb7610231f49ea68',
     stateHash: '086aa1c87fad327d',
   },
 ];

@@ -175,8 +175,8 @@ export interface Request {
   inProxySession?: boolean | undefined;
   /**
    * The request is one half of a parallel read (docs/architecture.md), and its reply may have `Reply.evidence`. A
-   * follower may answer such a READ without asking the leader. A leader answers such a PING with its commit index. This
-   * is accepted only from a proxy.
+   * follower may answer such a READ or WATCH without asking the leader. A leader answers such a PING with its commit
+   * index. This is accepted only from a proxy.
    */
   takesEvidence?: boolean | undefined;
 }

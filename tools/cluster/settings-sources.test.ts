@@ -43,6 +43,7 @@ const SAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   HOST: ['127.0.0.2', '127.0.0.3'],
   // The environment's PORT can only repeat the port in NODES.
   PORT: ['6787', '5002'],
+  DIRECT_CLIENTS: ['false', 'true'],
   HTTP_PORT: ['5003', '5004'],
   DATA_DIR: ['here', 'there'],
   ELECTION_TIMEOUT: ['5s', '6s'],

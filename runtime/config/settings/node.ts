@@ -53,6 +53,13 @@ export const NODE_SETTINGS = {
       'environment, write `RELEVO_PORT`.',
     parser: parsers.port,
   }),
+  directClients: setting('DIRECT_CLIENTS', {
+    default: 'true',
+    description:
+      'Whether clients may use the node without a proxy. With `false`, no request succeeds while all proxies are ' +
+      'down.',
+    parser: parsers.boolean,
+  }),
   httpPort: optionalSetting('HTTP_PORT', {
     default: 'PORT + 20000',
     description: 'The port for health checks and metrics.',

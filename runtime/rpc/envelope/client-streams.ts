@@ -29,7 +29,7 @@ const FRAME_BYTES = 384;
  * The events for the node or proxy. `connectionId` is positive and never reused. `address` is
  * the caller's IP address.
  */
-export interface ClientEvents extends Pick<EnvelopeHandler, 'welcome'> {
+export interface ClientEvents extends Pick<EnvelopeHandler, 'welcome' | 'servesOnlyProxies'> {
   /**
    * Reports a client or proxy that was refused, for example because it speaks another protocol or expects another
    * cluster.
@@ -82,6 +82,7 @@ export class ClientStreams {
     this.#pendingBytesMax = Math.min(PENDING_BYTES_MAX, bytesMax * PENDING_FRACTION_MAX);
     serveEnvelopeStream(server, {
       refused: events.refused,
+      servesOnlyProxies: events.servesOnlyProxies,
       welcome: () => events.welcome(),
       opened: (connection, caller) => this.#open(connection, caller),
       // A message may also open calls and cancel them.

@@ -37,6 +37,8 @@ export type EnvelopeConnection = MessageStream<Reply>;
 export interface EnvelopeHandler {
   /** Returns the answer to a new caller's greeting. The server adds its release and protocol version. */
   welcome(): Omit<Welcome, 'protocol' | 'release'>;
+  /** With this, the greeting of a client is refused. */
+  readonly servesOnlyProxies?: boolean | undefined;
   /** Reports a caller that was rejected because of its greeting, so that the process can log it. */
   readonly refused?: ((address: string, message: string) => void) | undefined;
   opened(connection: EnvelopeConnection, caller: KnownCaller): void;
@@ -183,6 +185,10 @@ function acceptGreeting(
   const problem =
     protocolProblem('the caller', greeting, offered.name) ?? checkCluster(greeting, offered);
   if (problem !== null) return refuse(status.FAILED_PRECONDITION, problem);
+  if (!isProxy && handler.servesOnlyProxies === true) {
+    const text = `${offered.name} has DIRECT_CLIENTS=false`;
+    return refuse(status.FAILED_PRECONDITION, `${text}; connect to a proxy`);
+  }
   const welcome: Welcome = { ...offered, ...PROGRAM };
   connection.greeted(isProxy ? 'proxy' : 'client', greeting.name);
   connection.push(encodeWelcome(welcome));

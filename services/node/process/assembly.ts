@@ -263,6 +263,7 @@ function serveClients(
 ): ClientStreams {
   return new ClientStreams(server, {
     proxies: hasClusterTls(config) ? 'proxy' : 'plaintext-proxy',
+    servesOnlyProxies: !config.directClients,
     refused: logRejections(log, 'client-refused'),
     welcome: () => ({
       clusterId: config.clusterId,

@@ -40,6 +40,22 @@ test.each(['kill', 'pause'] as const)(
   },
 );
 
+test('with DIRECT_CLIENTS=false, a write waits for the proxy, and the error names the setting', async () => {
+  const environment = { DIRECT_CLIENTS: 'false' };
+  const { cluster, connect, relevo } = await ownCluster({ nodes: 1, environment });
+  const client = await connect();
+  await client.put('k', 'before');
+  await expect(connect('ada')).rejects.toThrow('ada has DIRECT_CLIENTS=false');
+  expect(await relevo('cluster')).toMatchObject({ status: 0 });
+
+  await cluster.stop('proxy');
+  const put = () => client.put('k', 'lost', { timeoutMs: 1_000 }).then(() => 'ok', String);
+  await until('the node has answered', async () => /^ok$|DIRECT_CLIENTS/.test(await put()));
+  const waiting = client.increment('n');
+  await cluster.start('proxy');
+  expect([await waiting, (await client.get('k'))?.text]).toEqual([1, 'before']);
+});
+
 test('a client that came before its cluster uses the node, but no other cluster at that address', async () => {
   const { cluster, connect } = await idleCluster({ nodes: 1 });
   await cluster.start('proxy');

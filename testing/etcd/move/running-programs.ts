@@ -26,6 +26,7 @@ export async function moveRunningPrograms(
     dataDirectory: join(folder, 'nodes'),
     ports: 'random',
     proxies: 2,
+    environment: { DIRECT_CLIENTS: 'false' },
   });
   const [address = '', privateAddress = ''] = cluster.endpoints;
   const proxy = cluster.proxies[0]?.process;

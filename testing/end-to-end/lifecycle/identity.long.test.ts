@@ -97,7 +97,8 @@ describe('identities', () => {
     async (how, prepare) => {
       const { cluster, connect } = await ownCluster({ nodes: 1 });
       const replace = await prepare(cluster, cluster.node('ada'));
-      const old = await connect();
+      // If it reached the node before the restarted proxy, it would refuse the older data itself.
+      const old = await connect(undefined, { proxyOnly: how === 'set back' });
       const before = await idsOf(cluster, old);
       let revision = 0;
       for (let n = 0; n < 20; n++) ({ revision } = await old.put('other', 'old'));

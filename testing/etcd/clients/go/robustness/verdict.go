@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"reflect"
+	"runtime"
 	"slices"
 	"time"
 
@@ -52,6 +53,8 @@ func judge(logger *zap.Logger, kind string, reports []report.ClientReport, revis
 		if !slices.ContainsFunc(reports, falsify) {
 			return validate.RobustnessResult{}
 		}
+		// The last search may have taken half of the host's memory, and Go would let the heap double before it collects.
+		runtime.GC()
 		return validate.ValidateAndReturnVisualize(zap.NewNop(), config, reports, persisted, validationTimeout)
 	}
 	expect("control with a lost event", control(loseOneEvent).Watch, validate.Failure)

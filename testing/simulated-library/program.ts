@@ -146,7 +146,8 @@ export class Program {
     start: () => Promise<Result>,
   ): Promise<Result | RelevoError> {
     const { host } = this;
-    const hadConnected = host.connections > 0;
+    // A greeting is not enough: the client leaves a listed node at once, because it prefers its proxies.
+    const hadConnected = this.#connectedAt > -Infinity;
     const watchdog = host.startTimer((timeoutMs ?? this.timeoutMs) + WITHDRAW_MS_MAX, () => {
       this.check('no wait hides a wrong setup', host.connections > 0 || !host.isPunctual, name);
     });

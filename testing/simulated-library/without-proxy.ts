@@ -10,6 +10,9 @@ const CALL_TIMEOUT_MS = 15_000;
 
 export async function outliveProxies(world: LibraryWorld, all: readonly Program[]): Promise<void> {
   const programs = all.filter(({ isOpen, usesLastResort }) => isOpen && usesLastResort);
+  const needsLogins = (): boolean =>
+    world.nodes.some(({ replica }) => replica?.store.auth.enabled === true);
+  const neededLogins = needsLogins();
   await callFromEach(world, programs);
   await expectAtProxy(world, programs);
   await world.advance(CALM_MS);
@@ -22,10 +25,12 @@ export async function outliveProxies(world: LibraryWorld, all: readonly Program[
   for (const [program, error] of await callFromEach(world, programs)) {
     // A login also fails if the administrator sets the password while it is checked. A program closes at any moment.
     // And some worlds have sessions that are no longer than this test's pause; real ones last a minute.
+    // Enabling logins ends all sessions too.
+    const mayLackSession = world.plan.sessionTimeoutMs <= CALM_MS || needsLogins() !== neededLogins;
     const isExcused =
       error?.outcome === 'refused' ||
       !program.isOpen ||
-      (error?.code === 'session-expired' && world.plan.sessionTimeoutMs <= CALM_MS);
+      (error?.code === 'session-expired' && mayLackSession);
     const hasFailed = error !== null && !isExcused;
     program.check('a program outlives its proxies', !hasFailed, error?.message ?? '');
     if (error === null) world.note('call succeeds without a proxy');

@@ -2,29 +2,12 @@
 import process from 'node:process';
 import { setFlagsFromString } from 'node:v8';
 
-const WITH_MAGLEV = [
-  '--invocation-count-for-maglev=100',
-  // By default, each new type that a function meets postpones it by 500 calls.
-  '--minimum-invocations-after-ic-update=30',
-  // The second optimiser gains less than Maglev, and takes its processor time from the requests.
-  '--invocation-count-for-turbofan=60000',
-];
-
 /**
- * V8's thresholds suit a program with a few hot functions, but a request passes hundreds, each of them once. These
- * flags start the first optimiser after a quarter of the usual calls. They are listed for each release of Node that
- * was measured, because V8 prints an error for a flag that it lacks.
+ * Lowers V8's threshold for optimising to a quarter. Only Node 20 gains from that, because it lacks the quick optimiser
+ * (Maglev). The flag affects the whole process, so a library must not call this function.
  */
-const THRESHOLDS: Readonly<Record<number, readonly string[]>> = {
-  20: ['--interrupt-budget=16000'],
-  22: ['--invocation-count-for-turbofan=750', '--minimum-invocations-after-ic-update=100'],
-  24: WITH_MAGLEV,
-  26: WITH_MAGLEV,
-};
-
-/** The flags affect the whole process, so a library must not call this function. */
 export function optimiseEarlier(): void {
-  for (const flag of THRESHOLDS[parseInt(process.versions.node)] ?? []) setFlagsFromString(flag);
+  if (parseInt(process.versions.node) === 20) setFlagsFromString('--interrupt-budget=16000');
 }
 
 /**

@@ -18,6 +18,7 @@ import { keyLine } from '#core/kv/snapshot/state-lines.js';
 import { lineFile } from '#core/storage/snapshot/line-file.js';
 import { shellQuote } from '#core/text/shell-quote.js';
 import { databaseOf, putAt } from '#core/kv/etcd-snapshot/testing/databases.js';
+import { posixTest } from '#testing/jest/needs.js';
 import { ExitCode } from '../exit-code.js';
 import { splitWords } from '../prompt/shell-words.js';
 import { TestWorld } from '../testing/test-world.js';
@@ -176,21 +177,25 @@ test('recover quotes the paths in the commands that it prints', async () => {
   );
 });
 
-test('no backup replaces a file of a node, even with --force, wherever links put it', async () => {
-  await restore(SNAPSHOT, 1);
-  const node = join(world.userDirectory, 'node-1');
-  const otherDisk = join(world.userDirectory, 'other-disk');
-  renameSync(join(node, 'log'), otherDisk);
-  symlinkSync(otherDisk, join(node, 'log'), 'junction');
-  const [segment = ''] = readdirSync(otherDisk);
-  const files = [join(node, 'vote.json'), join(node, 'log', segment), join(otherDisk, segment)];
-  for (const file of files) {
-    for (const command of [['recover', node], ['backup']]) {
-      const { exit, err } = await world.run(...command, file, '--force');
-      expect([exit, err]).toEqual([2, expect.stringContaining('may be a file of a node')]);
+// Wine cannot create a link.
+posixTest(
+  'no backup replaces a file of a node, even with --force, wherever links put it',
+  async () => {
+    await restore(SNAPSHOT, 1);
+    const node = join(world.userDirectory, 'node-1');
+    const otherDisk = join(world.userDirectory, 'other-disk');
+    renameSync(join(node, 'log'), otherDisk);
+    symlinkSync(otherDisk, join(node, 'log'));
+    const [segment = ''] = readdirSync(otherDisk);
+    const files = [join(node, 'vote.json'), join(node, 'log', segment), join(otherDisk, segment)];
+    for (const file of files) {
+      for (const command of [['recover', node], ['backup']]) {
+        const { exit, err } = await world.run(...command, file, '--force');
+        expect([exit, err]).toEqual([2, expect.stringContaining('may be a file of a node')]);
+      }
     }
-  }
-});
+  },
+);
 
 test.each(['log/cut.json', 'keys.txt', 'README.txt', 'nightly.tmp', 'snapshots/nightly.part'])(
   'no backup is written to %s of a node, which the node would read, overwrite or remove',

@@ -16,7 +16,6 @@ const BASICS =
   'core/(admission|memory|envelope|identity|collections|text|diagnostics|events|failure-detector)';
 /** The lowest layer of every service. */
 const BASE = `core|runtime|${MESSAGES}`;
-const LIBRARY = 'services/client(?!/cli/)';
 
 /** For the files below each folder: what they may import besides that folder and the assertions, and why. */
 const LAYERS = {
@@ -43,25 +42,28 @@ const LAYERS = {
   'services/replica': [`core|${MESSAGES}`, 'What both roles use knows neither of them.'],
 
   // the dashboard's server -> proxy -> library
-  'dashboard/server': [`${BASE}|services/proxy|${LIBRARY}`, 'This server runs inside the proxy.'],
-  'services/proxy/process': [`${BASE}|services/proxy|${LIBRARY}`, 'A proxy can run without nodes.'],
+  'dashboard/server': [`${BASE}|services/proxy|library`, 'This server runs inside the proxy.'],
+  'services/proxy/process': [`${BASE}|services/proxy|library`, 'A proxy can run without nodes.'],
   'services/proxy(?!/process/)': [`${BASICS}|${API}|core/kv`, 'The router sees only messages.'],
 
   // command -> archiver -> backup -> library
-  'services/client/cli': [`${BASE}|services/(client|archiver|backup)`, 'The command is a client.'],
-  'services/archiver': [`${BASE}|services/backup|${LIBRARY}`, 'The command starts the archiver.'],
-  'services/backup': [`${BASE}|${LIBRARY}`, 'Both the command and the archiver make backups.'],
-  [LIBRARY]: [
+  'services/client': [`${BASE}|services/(archiver|backup)|library`, 'The command is a client.'],
+  'services/archiver': [`${BASE}|services/backup|library`, 'The command starts the archiver.'],
+  'services/backup': [`${BASE}|library`, 'Both the command and the archiver make backups.'],
+  library: [
     `${BASICS}|${API}|runtime/(rpc|text|timers|tls)`,
     'The library is embedded in other programs: it brings the protocol and nothing else.',
   ],
 
-  simulator: [`core|services|${MESSAGES}`, 'Real I/O would make a seed irreproducible.'],
+  simulator: [`core|library|services|${MESSAGES}`, 'Real I/O would make a seed irreproducible.'],
   'dashboard(?!/server/)': [
     `simulator|core/(api|diagnostics|events)|runtime/folders|${MESSAGES}`,
     'The dashboard gets live data over HTTP, and runs the simulator for everything else.',
   ],
-  'tools(?!/(build|package)/)': [`${BASE}|tools|services/client|simulator`, 'Tools are clients.'],
+  'tools(?!/(build|package)/)': [
+    `${BASE}|tools|library|services/client|simulator`,
+    'Tools are clients.',
+  ],
   'tools/(build|package)': ['tools|dashboard', 'The build runs before any TypeScript is compiled.'],
   deploy: [
     `runtime|core/(diagnostics|events|identity|text)|${MESSAGES}`,
@@ -95,12 +97,12 @@ module.exports = {
       dependencyTypes: PACKAGES,
     }),
     rule('pure-code-imports-pure-code', 'A service decides, and its process/ does the I/O.', PURE, {
-      path: `^(runtime|dashboard)/|${isNotPure}`,
+      path: `^(runtime|dashboard|library(?!/session/))/|${isNotPure}`,
     }),
     rule(
       'library-uses-grpc-js',
       'Our own HTTP/2 is only for nodes and proxies (docs/decisions.md#fast-http2).',
-      { path: '^services/client/library/', pathNot: TEST },
+      { path: '^library/', pathNot: TEST },
       { path: '^runtime/rpc/http2/', reachable: true },
     ),
     rule(
@@ -148,7 +150,7 @@ module.exports = {
       'no-development-package-in-production',
       '`npm start` installs only the `dependencies` of package.json.',
       {
-        path: '^(core|runtime|services|tools|dashboard/(server|src)|deploy)/',
+        path: '^(core|runtime|library|services|tools|dashboard/(server|src)|deploy)/',
         pathNot: `${TEST}|^tools/(build|manual|package)/`,
       },
       { dependencyTypes: ['npm-dev'], dependencyTypesNot: ['type-only'] },

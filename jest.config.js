@@ -33,6 +33,7 @@ export default {
     'core',
     'dashboard',
     'deploy',
+    'library',
     'proto',
     'runtime',
     'services',

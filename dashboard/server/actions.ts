@@ -7,7 +7,7 @@ import * as z from 'zod';
 import { phrase, type Phrase } from '#core/events/phrase.js';
 import { escapeControl } from '#core/text/safe-text.js';
 import type { InflictRequest } from '#proto/generated/relevo/v1/observe.js';
-import { RelevoError, type Relevo } from '#services/client/index.js';
+import { RelevoError, type Relevo } from '#library/index.js';
 import type { ClusterClient, Via } from './cluster-client.js';
 import type { ClusterWatch } from './status/cluster-watch.js';
 import { PROCESS_ACTIONS, type ProcessAction } from './supervisor.js';

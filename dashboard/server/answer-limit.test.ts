@@ -6,7 +6,7 @@ import {
   type Reply,
   type Request,
 } from '#core/envelope/frames.js';
-import type { Link, LinkEvents } from '#services/client/index.js';
+import type { Link, LinkEvents } from '#library/index.js';
 import { withAnswerLimit } from './answer-limit.js';
 
 const MIB = 1024 * 1024;

@@ -3,7 +3,7 @@
  * at a time, so this bounds the memory that browsers can make the proxy use.
  */
 import { emptyRequest, failure, Outcome, RequestKind, type Reply } from '#core/envelope/frames.js';
-import type { Link, Transport } from '#services/client/index.js';
+import type { Link, Transport } from '#library/index.js';
 
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 

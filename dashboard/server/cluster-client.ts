@@ -4,7 +4,7 @@
  */
 import { endOfPrefix } from '#runtime/folders/folders.js';
 import { NodeObserver } from '#runtime/rpc/admin/observer.js';
-import { networkTransport, Relevo, type Transport } from '#services/client/index.js';
+import { networkTransport, Relevo, type Transport } from '#library/index.js';
 import { withAnswerLimit } from './answer-limit.js';
 import type { ClusterAccess } from './status/cluster-watch.js';
 

@@ -5,7 +5,7 @@
 import { METHODS } from '#core/api/methods.js';
 import { encode } from '#core/protobuf/index.js';
 import type { NodeState } from '#core/envelope/frames.js';
-import { RelevoError } from '#services/client/index.js';
+import { RelevoError } from '#library/index.js';
 import { OpenCall } from '#services/proxy/process/api/open-call.js';
 import { createEnvelope, type Upstream } from '#services/proxy/process/api/upstream.js';
 import type { Viewers } from '#services/proxy/process/backend.js';

@@ -7,7 +7,7 @@ import {
   type Permission,
   type RangePart,
   type RangeResult,
-} from '#services/client/index.js';
+} from '#library/index.js';
 import { PreconditionFailed } from '#runtime/lifecycle/command-errors.js';
 import type { Source } from './source.js';
 import type { BackupWriter } from './backup-writer.js';

@@ -12,8 +12,8 @@ import { adminClient } from '#runtime/rpc/admin/admin.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
 import { asBuffer } from '#runtime/rpc/transport/encoded-message.js';
-import { RelevoError } from '#services/client/index.js';
-import { loadIdentity } from '#services/client/library/tls.js';
+import { RelevoError } from '#library/index.js';
+import { loadIdentity } from '#library/tls.js';
 import type { Source } from './source.js';
 import type { BackupOutput } from './backup-writer.js';
 

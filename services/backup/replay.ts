@@ -1,7 +1,7 @@
 /** Reads past changes of many keys. etcd's API has no such request, so a watch replays them. */
 import assert from 'node:assert';
-import type { Change, KeySelector, WatchOptions } from '#services/client/index.js';
-import { Watch } from '#services/client/library/watch.js';
+import type { Change, KeySelector, WatchOptions } from '#library/index.js';
+import { Watch } from '#library/watch.js';
 import { Interrupted } from '#runtime/lifecycle/command-errors.js';
 import type { Source } from './source.js';
 

@@ -1,6 +1,6 @@
 import type { ClientConfig } from '#runtime/config/index.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
-import type { CallOptions, ReadOptions, RelevoClient } from '#services/client/index.js';
+import type { CallOptions, ReadOptions, RelevoClient } from '#library/index.js';
 import type { Progress } from './progress.js';
 
 /** The cluster from which a backup or an archive reads, with the user's settings. The command provides it. */

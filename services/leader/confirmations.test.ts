@@ -1,7 +1,7 @@
 /** The decisions of a leader that depend on what its followers have confirmed. */
 import { decode } from '#core/protobuf/index.js';
 import { LeaseKeepAliveResponse } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { PROXY, ScriptedCluster } from '#simulator/cluster/testing/scripted-cluster.js';
 
 test('a new leader expires no lease until it has applied the entries of earlier leaders', () => {

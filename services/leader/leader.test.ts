@@ -2,7 +2,7 @@
 import { Store } from '#core/kv/index.js';
 import { nodeId } from '#core/raft/index.js';
 import { emptyRequest, Outcome, RequestKind } from '#core/envelope/frames.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import type { Ports } from '#services/replica/ports.js';
 import { ReplicaCounters } from '#services/replica/replica-counters.js';
 import { Replies } from '#services/replica/replies.js';

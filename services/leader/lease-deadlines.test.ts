@@ -1,7 +1,7 @@
 import { METHODS, type NewRequest, type ResponseOf } from '#core/api/methods.js';
 import { encodeCommand, isQuery, parseRequest, Store } from '#core/kv/index.js';
 import { decode, encode, type MessageType } from '#core/protobuf/index.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { LoneLeader } from '#services/node/testing/leader.js';
 import { LeaderDuties } from './duties.js';
 import type { LeaderConfig } from '#services/replica/leader-config.js';

@@ -1,6 +1,6 @@
 import { Outcome, RequestKind, type Request } from '#core/envelope/frames.js';
 import { loggedRequestId } from '#core/diagnostics/request-id.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { LoneLeader } from '#services/node/testing/leader.js';
 import { LONG_TEXT_LENGTH, PAUSE_MS } from './long-proposal.js';
 

@@ -13,7 +13,7 @@ import {
 import { logIndex, nodeId, term, type EntryBody, type Message } from '#core/raft/index.js';
 import { useNativeCrc32, type DiskRequest } from '#core/storage/index.js';
 import { commandBody, StorageHarness } from '#simulator/cluster/index.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { digest } from './process/digest.js';
 import type { ReplicaEvent, Report } from '#services/replica/ports.js';
 import { replicaConfig } from '#services/replica/testing/config.js';

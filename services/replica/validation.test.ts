@@ -2,7 +2,7 @@ import { METHODS, type NewRequest } from '#core/api/methods.js';
 import { RequestKind } from '#core/envelope/frames.js';
 import { encode } from '#core/protobuf/index.js';
 import { TxnRequest } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { validateRequest } from './validation.js';
 
 const LIMITS = { requestBytesMax: 200, txnOperationsMax: 4 };

@@ -4,7 +4,7 @@ import { Outcome } from '#core/envelope/frames.js';
 import { decode } from '#core/protobuf/index.js';
 import { logIndex } from '#core/raft/index.js';
 import { CompareTarget } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { OTHER_PROXY, PROXY, ScriptedCluster } from './testing/scripted-cluster.js';
 
 type Name = 'Range' | 'Txn' | 'Put' | 'DeleteRange' | 'Modify';

@@ -1,6 +1,6 @@
 import { asAdmitted } from '#core/admission/admission.js';
 import { emptyRequest, Outcome } from '#core/envelope/frames.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { LONG_TEXT_LENGTH } from '#services/leader/long-proposal.js';
 import { OTHER_PROXY, PROXY, ScriptedCluster } from './testing/scripted-cluster.js';
 

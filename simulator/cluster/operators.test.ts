@@ -4,7 +4,7 @@ import type { NewRequest } from '#core/api/methods.js';
 import { decode } from '#core/protobuf/index.js';
 import { emptyRequest, RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
 import { AlarmAction, AlarmType, ChangeMemberResponse } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { seeds } from '#testing/jest/seed.js';
 import { sized } from '#testing/jest/size.js';
 import { ApiClient, encoded, type Script } from './etcd-api/client.js';

@@ -12,8 +12,8 @@ import {
   RangeResponse,
   WatchResponse,
 } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
-import type { EncodedRequest } from '#services/client/session/session-types.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
+import type { EncodedRequest } from '#library/session/session-types.js';
 import { describeReport } from '#services/node/replica.js';
 import { ROUTER_RULES } from '#services/proxy/router.js';
 import { worldRules } from '../mutants/catalogue/mutation.js';

@@ -1,5 +1,5 @@
 import { nodeId } from '#core/raft/index.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { WHOLE_HISTORY } from '#services/node/testing/leader.js';
 import { PROXY, ScriptedCluster } from './testing/scripted-cluster.js';
 

@@ -3,7 +3,7 @@ import { asAdmitted } from '#core/admission/admission.js';
 import { emptyRequest, type Reply } from '#core/envelope/frames.js';
 import { LeaderLacksEntries, type RaftView, type SnapshotMeta } from '#core/raft/index.js';
 import { snapshotPath } from '#core/storage/index.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { quietPlan } from './experiments/availability.js';
 import { around } from './faults/cuts.js';
 import type { SimulatedNode } from './node/node.js';

@@ -1,6 +1,6 @@
 /** The production state machines that run in the simulated world, and their types. All of them are pure. */
 import type { WallClock } from './node/wall-clock.js';
-import { ClientSession } from '#services/client/session/session.js';
+import { ClientSession } from '#library/session/session.js';
 import type { ReplicaRules } from '#services/node/replica.js';
 import type { IdentityRules } from '#services/proxy/cluster-identity.js';
 import { Router } from '#services/proxy/router.js';
@@ -22,7 +22,7 @@ export { ClusterIdentity } from '#services/proxy/cluster-identity.js';
 export { proxyStatus } from '#services/proxy/metrics/proxy-status.js';
 export { ROUTER_DEFAULTS, ROUTER_RULES } from '#services/proxy/router.js';
 export type { RouterReport } from '#services/proxy/router.js';
-export { ONCE, SESSION_DEFAULTS } from '#services/client/session/session.js';
+export { ONCE, SESSION_DEFAULTS } from '#library/session/session.js';
 
 /** The rules of production, except those that a test replaces. */
 export interface WorldRules extends ReplicaRules {

@@ -1,5 +1,5 @@
 /** Combines the rules of mutants into tables for a whole world. Lessons and the playground use them. */
-import { SESSION_RULES } from '#services/client/session/session.js';
+import { SESSION_RULES } from '#library/session/session.js';
 import { DETECTOR_RULES } from '#core/failure-detector/index.js';
 import { productionRules } from '#core/kv/index.js';
 import { NODE_RULES } from '#services/node/replica.js';

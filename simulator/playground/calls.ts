@@ -4,7 +4,7 @@
  */
 import { phrase, type Phrase } from '#core/events/phrase.js';
 import { fromText, toText } from '#core/kv/index.js';
-import type { Settlement } from '#services/client/session/session.js';
+import type { Settlement } from '#library/session/session.js';
 import type { Answer, Action as ClientAction } from '../cluster/oracle/history.js';
 import type { Action, CallStatus, Via } from './types.js';
 

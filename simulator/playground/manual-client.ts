@@ -2,7 +2,7 @@
  * A simulated client that sends a request only when the user asks for one. The playground has one for the proxy and one
  * for each node, so that the user can choose where a request goes.
  */
-import type { Settlement } from '#services/client/session/session.js';
+import type { Settlement } from '#library/session/session.js';
 import { answerOf } from '../cluster/clients/actions.js';
 import { ClientProcess } from '../cluster/clients/client-process.js';
 import type { Action, Answer } from '../cluster/oracle/history.js';

@@ -7,7 +7,7 @@
  */
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Relevo } from '#services/client/index.js';
+import type { Relevo } from '#library/index.js';
 import { until, type ClusterProcess } from '#tools/cluster/index.js';
 import type { Load } from './callers.js';
 import type { Case } from './cases.js';

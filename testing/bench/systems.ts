@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { CertificateDirectory } from '#runtime/tls/authority/index.js';
 import { TERMS } from '#runtime/tls/testing/certificates.js';
-import type { Relevo } from '#services/client/index.js';
+import type { Relevo } from '#library/index.js';
 import { ClusterProcess, type Cluster } from '#tools/cluster/index.js';
 import { choosePort } from '#tools/cluster/ports.js';
 import { buildCommit } from './builds.js';

@@ -3,7 +3,7 @@ import { execFile, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { ALL_METHODS } from '#core/api/methods.js';
-import { Relevo } from '#services/client/index.js';
+import { Relevo } from '#library/index.js';
 import { answers, EtcdCluster } from '../bench/etcd/etcd-cluster.js';
 import { EtcdConnection } from '../bench/etcd/etcd-connection.js';
 import { proxyFor } from '../bench/etcd/etcd-proxy.js';

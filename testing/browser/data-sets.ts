@@ -1,6 +1,6 @@
 /** Data as users have it, for tests and for pictures. It is the same in each run. */
 import { createHash } from 'node:crypto';
-import type { Relevo } from '#services/client/index.js';
+import type { Relevo } from '#library/index.js';
 
 export interface DataSet {
   readonly name: string;

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import process from 'node:process';
 import type { Locator } from 'playwright-core';
-import { Relevo } from '#services/client/index.js';
+import { Relevo } from '#library/index.js';
 import { untilLive } from '../end-to-end/fixture.js';
 import { IS_FULL_SIZE } from '../jest/size.js';
 import { fill, KUBERNETES, LESSON_KEYS, SERVICES } from './data-sets.js';

@@ -1,6 +1,6 @@
 /** The dashboard on a running cluster, and its recordings. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Relevo } from '#services/client/index.js';
+import type { Relevo } from '#library/index.js';
 import { until } from '../end-to-end/fixture.js';
 import { IS_FULL_SIZE } from '../jest/size.js';
 import { findImpossible, type DrawnNode } from './impossible-pictures.js';

@@ -1,6 +1,6 @@
 /** The steps of a team that keeps its settings and locks in the data browser. They continue on an open page. */
 import type { Locator } from 'playwright-core';
-import type { Relevo } from '#services/client/index.js';
+import type { Relevo } from '#library/index.js';
 import { shows, valueOf, type Other } from './data-page.js';
 import type { WatchedPage } from './watched-page.js';
 

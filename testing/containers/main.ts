@@ -10,7 +10,7 @@ import { delimiter, join } from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
 import { Command } from 'commander';
-import { Relevo } from '#services/client/index.js';
+import { Relevo } from '#library/index.js';
 import { until } from '#tools/cluster/index.js';
 import { Load } from '../load/load.js';
 import { isPortFree } from '#tools/cluster/ports.js';

@@ -8,7 +8,7 @@ import { printable } from '#core/text/safe-text.js';
 import type { CliEnvironment, Output } from '#services/client/cli/environment.js';
 import { COMMANDS, exitCodeForError, terminalEnvironment } from '#services/client/cli/index.js';
 import { runCli, type Terminal } from '#services/client/cli/run-cli.js';
-import type { RelevoClient } from '#services/client/index.js';
+import type { RelevoClient } from '#library/index.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
 import { NODE_COMPILE_CACHE } from './compile-cache.js';
 

@@ -5,7 +5,7 @@
 import { tmpdir } from 'node:os';
 import process from 'node:process';
 import { isDeepStrictEqual } from 'node:util';
-import { Relevo, type ConnectOptions } from '#services/client/index.js';
+import { Relevo, type ConnectOptions } from '#library/index.js';
 import { hasOrderedProgress } from '#services/proxy/over-etcd/releases.js';
 import type { PortsDecorator, RunningProxy } from '#services/proxy/process/start.js';
 import { EtcdCluster } from '../bench/etcd/etcd-cluster.js';

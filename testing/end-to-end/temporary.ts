@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import type { ConnectOptions, Relevo } from '#services/client/index.js';
+import type { ConnectOptions, Relevo } from '#library/index.js';
 import {
   Cluster,
   until,

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { METHODS } from '#core/api/methods.js';
-import { RelevoError, type Relevo } from '#services/client/index.js';
+import { RelevoError, type Relevo } from '#library/index.js';
 import { Random } from '#simulator/cluster/random.js';
 import { fill, type User } from '../attacker/checks/contents.js';
 import { HonestClient } from '../attacker/checks/honest-client.js';

@@ -4,7 +4,7 @@
  * so their value shows how many increments were applied.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { RelevoError, type RelevoClient } from '#services/client/index.js';
+import { RelevoError, type RelevoClient } from '#library/index.js';
 import { LoadRecord } from './load-record.js';
 
 export interface LoadOptions {

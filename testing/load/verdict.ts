@@ -1,5 +1,5 @@
 /** Compares the data of each replica with the results that the clients saw. */
-import type { RelevoClient } from '#services/client/index.js';
+import type { RelevoClient } from '#library/index.js';
 import type { Cluster } from '#tools/cluster/index.js';
 import type { LoadRecord } from './load-record.js';
 

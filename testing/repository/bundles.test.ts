@@ -40,7 +40,7 @@ test('the playground is one bundle for browsers, without packages, of a bounded 
     inputs.filter((file) =>
       /node_modules|^node:|proto\/generated\/(?!messages|shapes)|wire/.test(file),
     ),
-  ).toEqual([...inputs.filter((file) => file.includes('services/client/session/session-wire'))]);
+  ).toEqual([...inputs.filter((file) => file.includes('library/session/session-wire'))]);
   const imports = Object.values(metafile.outputs).flatMap((output) => output.imports);
   expect(imports).toEqual([]);
   const [bundle] = outputFiles;

@@ -104,7 +104,7 @@ test('an installation with --install-links fails, and names the right command', 
 
 test('a project that installs the folder gets import, require and types, also of later changes', () => {
   npm(project, 'install', '--offline', '--no-ignore-scripts', clone);
-  appendFileSync(at('services/client/package/index.ts'), 'export const later = 7;\n');
+  appendFileSync(at('library/package/index.ts'), 'export const later = 7;\n');
   expect(build().status).toBe(0);
   const program = `
     import { later, Relevo } from 'relevo';

@@ -1,6 +1,6 @@
 /** The table in docs/errors.md stays complete. */
 import { ERRORS } from '#core/api/errors.js';
-import type { RelevoErrorCode } from '#services/client/index.js';
+import type { RelevoErrorCode } from '#library/index.js';
 import { textOf } from './tree.js';
 
 /** The compiler reports a code of the library that is missing here. */

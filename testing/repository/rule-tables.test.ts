@@ -4,7 +4,7 @@
 import { productionRules } from '#core/kv/index.js';
 import { RULES } from '#core/raft/index.js';
 import { RULES as STORAGE_RULES } from '#core/storage/index.js';
-import { SESSION_RULES } from '#services/client/session/session.js';
+import { SESSION_RULES } from '#library/session/session.js';
 import { NODE_RULES } from '#services/node/replica.js';
 import { ROUTER_RULES } from '#services/proxy/router.js';
 

@@ -1,6 +1,6 @@
 /** Connects again and again, with timeouts and signals that end in the dial or in the login. */
-import { RelevoError } from '#services/client/library/error.js';
-import { Relevo } from '#services/client/library/relevo.js';
+import { RelevoError } from '#library/error.js';
+import { Relevo } from '#library/relevo.js';
 import { passwordOf } from '#simulator/cluster/etcd-api/users.js';
 import type { Host } from './host.js';
 import { LATE_MS_MAX } from './program.js';

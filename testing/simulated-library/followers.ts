@@ -1,5 +1,5 @@
 /** Runs watches and mirrors, and compares what they show with the committed log. */
-import { hasCode, RelevoError } from '#services/client/library/error.js';
+import { hasCode, RelevoError } from '#library/error.js';
 import type { Program } from './program.js';
 import { committedData, DATA } from './writes.js';
 

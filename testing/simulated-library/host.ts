@@ -1,6 +1,6 @@
 /** A simulated process that runs one program. It gives the library its clocks, its timers and its `Transport`. */
 import type { Reply } from '#core/envelope/frames.js';
-import type { Link, LinkEvents, Transport } from '#services/client/library/transport.js';
+import type { Link, LinkEvents, Transport } from '#library/transport.js';
 import { welcomeOf } from '#simulator/cluster/node/config.js';
 import { Process, type Signal } from '#simulator/cluster/process.js';
 import type { Platform, Timer } from './globals.js';

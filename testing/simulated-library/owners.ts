@@ -1,7 +1,7 @@
 /** Runs jobs under a lock and as the leader of an election, and compares what owners believe with the committed log. */
 import type { Pair } from '#core/kv/index.js';
-import { hasCode, RelevoError } from '#services/client/library/error.js';
-import type { HeldLock } from '#services/client/library/ownership.js';
+import { hasCode, RelevoError } from '#library/error.js';
+import type { HeldLock } from '#library/ownership.js';
 import type { Program } from './program.js';
 import type { LibraryWorld } from './world.js';
 import type { Writes } from './writes.js';

@@ -1,7 +1,7 @@
 /** One client of the real library, from its creation to its close. It checks what must hold for every call. */
-import { RelevoError } from '#services/client/library/error.js';
-import { Relevo } from '#services/client/library/relevo.js';
-import type { CallOptions } from '#services/client/library/types.js';
+import { RelevoError } from '#library/error.js';
+import { Relevo } from '#library/relevo.js';
+import type { CallOptions } from '#library/types.js';
 import { passwordOf } from '#simulator/cluster/etcd-api/users.js';
 import { addressOf } from '#simulator/cluster/node/config.js';
 import type { Process } from '#simulator/cluster/process.js';

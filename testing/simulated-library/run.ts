@@ -4,7 +4,7 @@
  * last they must outlive their proxies.
  */
 import process from 'node:process';
-import { RelevoError } from '#services/client/library/error.js';
+import { RelevoError } from '#library/error.js';
 import { Administrator } from '#simulator/cluster/etcd-api/administrator.js';
 import { Trace } from '#simulator/cluster/index.js';
 import { PropertyBroken } from '#simulator/cluster/invariants/index.js';

@@ -1,5 +1,5 @@
 /** Ends or freezes all proxies of a healthy cluster. No call may fail, and the programs must return afterwards. */
-import { RelevoError } from '#services/client/library/error.js';
+import { RelevoError } from '#library/error.js';
 import type { Program } from './program.js';
 import type { LibraryWorld } from './world.js';
 

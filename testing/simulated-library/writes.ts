@@ -1,8 +1,8 @@
 /** Makes writes, and compares their outcomes with the committed log. Each write leaves a mark of its own there. */
 import type { Pair } from '#core/kv/index.js';
-import { RelevoError, type FailureOutcome } from '#services/client/library/error.js';
-import type { HeldLock } from '#services/client/library/ownership.js';
-import type { GuardedOptions } from '#services/client/library/types.js';
+import { RelevoError, type FailureOutcome } from '#library/error.js';
+import type { HeldLock } from '#library/ownership.js';
+import type { GuardedOptions } from '#library/types.js';
 import type { Program } from './program.js';
 import type { LibraryWorld } from './world.js';
 

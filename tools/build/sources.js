@@ -6,6 +6,7 @@ const folders = [
   'core',
   'proto',
   'runtime',
+  'library',
   'services',
   'dashboard/server',
   'deploy/aws/command',

@@ -8,7 +8,7 @@ import { directorySyncProblem } from '#runtime/lifecycle/file-system.js';
 import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import { type LocalCluster } from '#runtime/config/index.js';
-import { toTlsProfile } from '#services/client/library/tls.js';
+import { toTlsProfile } from '#library/tls.js';
 import type { Profile } from '#runtime/tls/index.js';
 import {
   ClusterStatus,
@@ -16,7 +16,7 @@ import {
   findLeader,
   type ClusterView,
 } from '#services/client/cli/index.js';
-import { Relevo, type ConnectOptions } from '#services/client/index.js';
+import { Relevo, type ConnectOptions } from '#library/index.js';
 import { ensureCertificates, certificateDirectory } from './certificates.js';
 import { ClusterError } from './error.js';
 import {

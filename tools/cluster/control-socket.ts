@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readBeginning, listDataFiles, readDataFile } from '#runtime/rpc/admin/data-files.js';
 import { guardedHttp } from '#runtime/telemetry/http-boundary.js';
-import { hasCode } from '#services/client/index.js';
+import { hasCode } from '#library/index.js';
 import type { Cluster, ClusterNode } from './cluster.js';
 import type { Control } from './control.js';
 import { addMember, promote, removeMember } from './members.js';

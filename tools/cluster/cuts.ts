@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { NodeReport } from '#proto/generated/relevo/v1/observe.js';
 import { NodeObserver } from '#runtime/rpc/admin/observer.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';
-import { loadIdentity, toTlsProfile } from '#services/client/library/tls.js';
+import { loadIdentity, toTlsProfile } from '#library/tls.js';
 import type { Cluster, ClusterNode } from './cluster.js';
 import type { Cut } from './majority.js';
 

@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { FAILOVER_PROBE_KEY } from '#core/api/reserved.js';
 import { describeQueueWait, type QueueWait } from '#core/events/queue-wait.js';
 import { findLeader, type ClusterResponse } from '#services/client/cli/index.js';
-import { hasCode, RelevoError, type RelevoClient } from '#services/client/index.js';
+import { hasCode, RelevoError, type RelevoClient } from '#library/index.js';
 import type { Cluster } from './cluster.js';
 import { readCuts } from './cuts.js';
 import { ClusterError } from './error.js';

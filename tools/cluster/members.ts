@@ -3,7 +3,7 @@
  * dashboard use these functions.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { hasCode, type MemberChange, type User } from '#services/client/index.js';
+import { hasCode, type MemberChange, type User } from '#library/index.js';
 import type { Cluster, ClusterNode } from './cluster.js';
 import { ClusterError } from './error.js';
 import { poll } from '#runtime/timers/poll.js';

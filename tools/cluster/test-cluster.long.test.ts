@@ -2,7 +2,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { jest } from '@jest/globals';
-import { Relevo } from '#services/client/index.js';
+import { Relevo } from '#library/index.js';
 import { posixTest } from '#testing/jest/needs.js';
 import { isPortFree } from './ports.js';
 import { startCluster, type TestCluster } from './test-cluster.js';

@@ -3,13 +3,7 @@
  * in a supervisor process (`test-supervisor/main.ts`). This side uses no timer, because a test may fake the timers.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
-import {
-  isObject,
-  is,
-  numeric,
-  object,
-  optional,
-} from '#services/client/library/argument-checks.js';
+import { isObject, is, numeric, object, optional } from '#library/argument-checks.js';
 import { programFile } from './programs.js';
 import type { Action, Command, Reply, Request, Started } from './test-supervisor/protocol.js';
 

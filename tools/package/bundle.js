@@ -19,7 +19,7 @@ const COMMANDS = [
 
 /** The sources of `relevo` and `relevo/testing`. */
 export const MODULES = {
-  index: 'services/client/package/index.ts',
+  index: 'library/package/index.ts',
   testing: 'tools/cluster/test-cluster.ts',
 };
 

@@ -1,5 +1,5 @@
 import { mayNotRead } from '#core/kv/refusal.js';
-import { RelevoError } from '#services/client/index.js';
+import { RelevoError } from '#library/index.js';
 import { hideKey } from './cluster-port.js';
 
 test('a denial loses its key before the archiver logs it, and other errors stay', () => {

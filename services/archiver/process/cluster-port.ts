@@ -14,7 +14,7 @@ import { EtcdSnapshotFile } from '#services/backup/etcd-snapshot-file.js';
 import { withScratchFile } from '#services/backup/scratch-file.js';
 import type { Source } from '#services/backup/source.js';
 import { replay } from '#services/backup/replay.js';
-import { hasCode, RelevoError, type RelevoClient, type Watcher } from '#services/client/index.js';
+import { hasCode, RelevoError, type RelevoClient, type Watcher } from '#library/index.js';
 import { isEtcd, type ClusterCalls, type ClusterIdentity, type KeySink } from '../ports.js';
 import type { Async } from './driver.js';
 

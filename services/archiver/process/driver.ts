@@ -1,6 +1,6 @@
 /** Runs the steps of the pure code with real I/O. */
 import { createHash } from 'node:crypto';
-import { hasCode } from '#services/client/index.js';
+import { hasCode } from '#library/index.js';
 import { CallFailed, Compacted, type Call, type Hash, type Steps } from '../ports.js';
 
 export type Async<Port> = {

@@ -9,7 +9,7 @@ import { metadataOf } from '#runtime/rpc/caller.js';
 import { clientTlsOptions } from '#runtime/rpc/transport/client-tls.js';
 import { openClient } from '#runtime/rpc/transport/open-client.js';
 import { warnDaily, type TlsIdentity } from '#runtime/tls/index.js';
-import { loadIdentity } from '#services/client/library/tls.js';
+import { loadIdentity } from '#library/tls.js';
 import { Archiver, SIZES, type Outcome } from '../archiver.js';
 import { dispatch, type Host, type Report } from '../ports.js';
 import { openTarget } from './store/index.js';

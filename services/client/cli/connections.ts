@@ -2,7 +2,7 @@
  * Caches connections, so that all commands typed at the interactive prompt share one session. A connection is opened on
  * first use. A command with other endpoints or another user gets a separate connection.
  */
-import type { ConnectOptions, RelevoClient } from '../index.js';
+import type { ConnectOptions, RelevoClient } from '#library/index.js';
 import { ClusterStatus } from './cluster/cluster-status.js';
 import { StatusUnavailable } from './cluster/status-client.js';
 import type { Settings } from './settings.js';

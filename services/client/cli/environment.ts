@@ -3,7 +3,7 @@
  * `terminal.ts` implements it for a real process, and tests run the commands in memory with their own implementation.
  */
 import type { Profile } from '#runtime/tls/index.js';
-import type { ConnectOptions, RelevoClient, User } from '../index.js';
+import type { ConnectOptions, RelevoClient, User } from '#library/index.js';
 import type { StatusClient } from './cluster/status-client.js';
 
 /** Standard output or standard error. */

@@ -3,7 +3,7 @@ import { isAnswerMissing } from '#core/api/errors.js';
 import { CommanderError } from 'commander';
 import { printable } from '#core/text/safe-text.js';
 import { shellQuote } from '#core/text/shell-quote.js';
-import { RelevoError } from '../index.js';
+import { RelevoError } from '#library/index.js';
 import { findCommand, type Command } from './command.js';
 import type { CliEnvironment } from './environment.js';
 import {

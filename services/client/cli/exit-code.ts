@@ -3,7 +3,7 @@ import { ConfigError } from '#runtime/config/index.js';
 import { WriteFailed } from '#runtime/lifecycle/atomic-file.js';
 import { Interrupted, PreconditionFailed, UsageError } from '#runtime/lifecycle/command-errors.js';
 import { InvalidLocation } from '#services/archiver/process/store/target.js';
-import { hasCode, RelevoError } from '../index.js';
+import { hasCode, RelevoError } from '#library/index.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import { TlsProblem } from '#runtime/tls/index.js';
 import { AdminRefused, StatusUnavailable, WrongCluster } from './cluster/status-client.js';

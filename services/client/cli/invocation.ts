@@ -9,8 +9,14 @@ import type {
 } from '#proto/generated/relevo/v1/admin.js';
 import { Progress } from '#services/backup/progress.js';
 import type { Source } from '#services/backup/source.js';
-import { RelevoError } from '../index.js';
-import type { CallOptions, ReadOptions, RelevoClient, Transfer, WriteOptions } from '../index.js';
+import { RelevoError } from '#library/index.js';
+import type {
+  CallOptions,
+  ReadOptions,
+  RelevoClient,
+  Transfer,
+  WriteOptions,
+} from '#library/index.js';
 import { parseBytes } from './output/bytes.js';
 import type { ClusterReport, ClusterStatus } from './cluster/cluster-status.js';
 import { AdminRefused } from './cluster/status-client.js';

@@ -1,7 +1,7 @@
 /** Asks for the password of `--user NAME`. After a refusal, it says how to log in, or which keys are permitted. */
 import { LOGIN_ADVICE } from '#core/api/messages.js';
 import { describeKeys } from '#core/kv/index.js';
-import { hasCode, RelevoError, type Permission } from '../index.js';
+import { hasCode, RelevoError, type Permission } from '#library/index.js';
 import type { CliEnvironment } from './environment.js';
 import { Interrupted, PreconditionFailed } from './exit-code.js';
 import type { Invocation } from './invocation.js';

@@ -5,7 +5,7 @@
 import { InvalidArgumentError } from 'commander';
 import { int64Of } from '#core/protobuf/index.js';
 import { durationToMs } from '#core/text/duration.js';
-import type { LeaseId } from '../index.js';
+import type { LeaseId } from '#library/index.js';
 import { UsageError } from './exit-code.js';
 
 export function parseWholeNumber(text: string): number {

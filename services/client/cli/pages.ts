@@ -6,8 +6,8 @@ import {
   type Keyed,
   type ReadRange,
 } from '#runtime/folders/folders.js';
-import { endOfPrefix } from '../index.js';
-import type { Pair, KeySelector, RangeOptions, RangeResult, RelevoClient } from '../index.js';
+import { endOfPrefix } from '#library/index.js';
+import type { Pair, KeySelector, RangeOptions, RangeResult, RelevoClient } from '#library/index.js';
 import type { Invocation } from './invocation.js';
 import { keyAfter } from './output/bytes.js';
 import { NEWEST_REVISION } from './moment.js';

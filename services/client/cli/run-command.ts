@@ -5,7 +5,7 @@
 import { Command as Parser } from 'commander';
 import { withoutSecrets, printable } from '#core/text/safe-text.js';
 import { shellQuote } from '#core/text/shell-quote.js';
-import { RelevoError } from '../index.js';
+import { RelevoError } from '#library/index.js';
 import { Invocation, type Launcher } from './invocation.js';
 import type { Connections } from './connections.js';
 import { reportError } from './error-report.js';

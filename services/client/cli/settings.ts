@@ -5,7 +5,7 @@
 import { InvalidArgumentError, Option, type Command as Parser } from 'commander';
 import { DEFAULT_PORT, loadClientConfig, type ClientConfig } from '#runtime/config/index.js';
 import { normalizeEndpoint } from '#runtime/text/addresses.js';
-import { parseRequestId } from '../index.js';
+import { parseRequestId } from '#library/index.js';
 import type { CliEnvironment } from './environment.js';
 
 export const OUTPUT_FORMATS = ['table', 'json', 'ndjson', 'raw'] as const;

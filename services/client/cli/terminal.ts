@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import zlib from 'node:zlib';
 import { useNativeCrc32 } from '#core/storage/index.js';
 import { settingsDirectory, invocationDirectory } from '#runtime/config/index.js';
-import { Relevo } from '../index.js';
+import { Relevo } from '#library/index.js';
 import { StatusClient } from './cluster/status-client.js';
 import { ExitCode } from './exit-code.js';
 import { StandardStream } from './output/standard-stream.js';

@@ -1,7 +1,7 @@
 /** How a read waits for the deletion of due keys. simulator/cluster/due-keys.test.ts has whole clusters. */
 import { Outcome, RequestKind } from '#core/envelope/frames.js';
 import { encodeCommand, type Command } from '#core/kv/index.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { LoneLeader } from '#services/node/testing/leader.js';
 
 const ALL = encodeRequest('Range', { key: 'a', rangeEnd: 'z' });

@@ -2,7 +2,7 @@
 import { storeFrom } from '#core/kv/testing/driver.js';
 import { encodeCommand, Store } from '#core/kv/index.js';
 import { nodeId } from '#core/raft/index.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import {
   emptyRequest,
   Outcome,

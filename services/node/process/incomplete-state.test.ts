@@ -22,7 +22,7 @@ import { AdminService } from '#proto/generated/relevo/v1/admin.js';
 import { ObserverService, type NodeReport } from '#proto/generated/relevo/v1/observe.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { commandBody, StorageHarness } from '#simulator/cluster/index.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { replicaConfig } from '#services/replica/testing/config.js';
 import { LEADER_WAIT_MS } from '../health/completeness.js';
 import { Replica, type ReplicaEvent } from '../replica.js';

@@ -12,7 +12,7 @@ import {
   type Request,
 } from '#core/envelope/frames.js';
 import { TxnResponse } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { encodePosition, positionOfWatch } from '#services/follower/reads/positions.js';
 import { clientUnitsPerEvent, type ReplicaConfig } from '#services/replica/replica-config.js';
 import { LoneLeader } from '../testing/leader.js';

@@ -4,8 +4,8 @@ import { Outcome, RequestKind, type Reply } from '#core/envelope/frames.js';
 import { StoredPair } from '#core/kv/data/stored-pair.js';
 import { ClientMemory } from '#core/memory/client-memory.js';
 import { copies, useCopies } from '#core/protobuf/index.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
-import type { EncodedRequest } from '#services/client/index.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
+import type { EncodedRequest } from '#library/index.js';
 import { LoneLeader } from '../testing/leader.js';
 
 const PUT = encodeRequest('Put', { key: 'a', value: '2', prevKv: true });

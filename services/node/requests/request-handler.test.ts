@@ -11,7 +11,7 @@ import {
   type Request,
 } from '#core/envelope/frames.js';
 import { WatchResponse } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import type { Leader } from '#services/leader/leader.js';
 import { createLeader } from '#services/leader/testing/leader.js';
 import type { LeaderConfig } from '#services/replica/leader-config.js';

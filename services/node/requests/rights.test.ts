@@ -5,7 +5,7 @@ import { encodeCommand } from '#core/kv/index.js';
 import { LONG_RANGE_KEYS } from '#core/kv/ranges/range-cursor.js';
 import { Driver, put as putOf } from '#core/kv/testing/driver.js';
 import { decode } from '#core/protobuf/index.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { LoneLeader } from '../testing/leader.js';
 
 const { read, watch, write } = RequestKind;

@@ -2,7 +2,7 @@
 import { RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
 import { Driver, put } from '#core/kv/testing/driver.js';
 import { nodeId } from '#core/raft/index.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { LoneLeader } from '../testing/leader.js';
 
 const ALL = { key: 'a', rangeEnd: 'z' };

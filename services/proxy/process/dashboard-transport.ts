@@ -1,6 +1,6 @@
 /** Connects the client library, with which the dashboard acts for its user, to the router of the same process. */
 import { asAdmitted } from '#core/admission/admission.js';
-import type { Link, LinkEvents, Transport } from '#services/client/index.js';
+import type { Link, LinkEvents, Transport } from '#library/index.js';
 import type { Reply, Welcome } from '#core/envelope/frames.js';
 import type { CallGate } from '../shutdown.js';
 import type { RouterClient, RouterEvent } from '../types.js';

@@ -8,7 +8,7 @@ import type { ProxyConfig } from '#runtime/config/index.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import type { KeepOpen, Log } from '#runtime/telemetry/index.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';
-import type { Transport } from '#services/client/index.js';
+import type { Transport } from '#library/index.js';
 import type { RouterView } from '../types.js';
 import type { Endpoint } from './api/dispatch.js';
 import type { Exchange } from './api/gateway/calls.js';

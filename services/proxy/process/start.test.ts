@@ -4,7 +4,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DashboardServer } from '#dashboard/server/server.js';
-import { Relevo, RelevoError } from '#services/client/index.js';
+import { Relevo, RelevoError } from '#library/index.js';
 import { loadNodeConfig, loadProxyConfig, type ProxyConfig } from '#runtime/config/index.js';
 import { StartRefused } from '#runtime/lifecycle/index.js';
 import type { Log } from '#runtime/telemetry/index.js';

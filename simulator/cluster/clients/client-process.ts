@@ -1,11 +1,11 @@
 /** A client process: runs the production session over simulated streams to its endpoints. */
-import type { Settlement } from '#services/client/session/session.js';
+import type { Settlement } from '#library/session/session.js';
 import type {
   EncodedRequest,
   LinkEvent,
   NewCall,
   SpareLink,
-} from '#services/client/session/session-types.js';
+} from '#library/session/session-types.js';
 import type { Request } from '#core/envelope/frames.js';
 import { checkEqual } from '#core/invariants/checks.js';
 import { requestOf } from './actions.js';

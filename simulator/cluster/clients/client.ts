@@ -1,5 +1,5 @@
 /** A client process with several callers. They draw random actions, and share one session. */
-import type { Settlement } from '#services/client/session/session.js';
+import type { Settlement } from '#library/session/session.js';
 import { answerOf } from './actions.js';
 import { ClientProcess } from './client-process.js';
 import { PropertyBroken } from '../invariants/broken.js';

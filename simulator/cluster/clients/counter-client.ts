@@ -5,8 +5,8 @@
  */
 import { decode } from '#core/protobuf/index.js';
 import { CompareTarget, ModifyResponse } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
-import type { Settlement } from '#services/client/session/session-types.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
+import type { Settlement } from '#library/session/session-types.js';
 import { ClientProcess } from './client-process.js';
 import { PropertyBroken } from '../invariants/broken.js';
 import type { Timer } from '../process.js';

@@ -4,7 +4,7 @@
  */
 import { emptyRequest, Outcome, RequestKind, type Request } from '#core/envelope/frames.js';
 import { CompareResult, CompareTarget } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import type { Stream } from '../network.js';
 import { scaledToFlood } from '../plan.js';
 import { Process } from '../process.js';

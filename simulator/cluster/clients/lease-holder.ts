@@ -5,8 +5,8 @@
 import type { LeaseId } from '#core/kv/index.js';
 import { decode } from '#core/protobuf/index.js';
 import { LeaseGrantResponse, LeaseKeepAliveResponse } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
-import type { EncodedRequest, Settlement } from '#services/client/session/session-types.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
+import type { EncodedRequest, Settlement } from '#library/session/session-types.js';
 import { ClientProcess } from './client-process.js';
 import { PropertyBroken } from '../invariants/broken.js';
 import type { LeaseTerms } from '../invariants/lease-terms.js';

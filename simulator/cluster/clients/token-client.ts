@@ -9,8 +9,8 @@ import {
   CompactionResponse,
   DeleteRangeResponse,
 } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
-import type { EncodedRequest, Settlement } from '#services/client/session/session-types.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
+import type { EncodedRequest, Settlement } from '#library/session/session-types.js';
 import { ClientProcess } from './client-process.js';
 import { TOKENS, type ClockWatch, type KeyDeadlines } from '../invariants/key-deadlines.js';
 import type { Environment, Process, Timer } from '../process.js';

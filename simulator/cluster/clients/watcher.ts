@@ -6,8 +6,8 @@
 import type { Change, Watch, WatchResult } from '#core/kv/index.js';
 import { decode } from '#core/protobuf/index.js';
 import { EventType, FilterType, WatchResponse, type Event } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
-import type { EncodedRequest, Settlement } from '#services/client/session/session-types.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
+import type { EncodedRequest, Settlement } from '#library/session/session-types.js';
 import { revisionOf } from './actions.js';
 import { ClientProcess } from './client-process.js';
 import { PropertyBroken } from '../invariants/index.js';

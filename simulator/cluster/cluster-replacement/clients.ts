@@ -11,8 +11,8 @@ import {
   TxnResponse,
   WatchResponse,
 } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
-import type { EncodedRequest, Settlement } from '#services/client/session/session-types.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
+import type { EncodedRequest, Settlement } from '#library/session/session-types.js';
 import { ClientProcess } from '../clients/client-process.js';
 import {
   ApiClient,

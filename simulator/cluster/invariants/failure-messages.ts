@@ -1,7 +1,7 @@
 /** A person acts on the message of a failure, and a program on its outcome. So the two must agree. */
 import { reasonOf } from '#core/api/messages.js';
 import { check } from '#core/invariants/checks.js';
-import type { Settlement } from '#services/client/session/session.js';
+import type { Settlement } from '#library/session/session.js';
 
 const SAYS_NOT_DONE = /nothing (happened|was changed|was written)|; (try|send it|ask) again/i;
 const SAYS_UNKNOWN = /may (or may not )?have (happened|been applied)/i;

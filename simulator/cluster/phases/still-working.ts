@@ -4,8 +4,8 @@
  * Clients would notice it only after hours.
  */
 import { check, checkEqual } from '#core/invariants/checks.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
-import type { EncodedRequest, Settlement } from '#services/client/session/session-types.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
+import type { EncodedRequest, Settlement } from '#library/session/session-types.js';
 import type { ClientProcess } from '../clients/client-process.js';
 import { PropertyBroken } from '../invariants/index.js';
 import type { Process } from '../process.js';

@@ -6,7 +6,7 @@ import { asAdmitted } from '#core/admission/admission.js';
 import { emptyRequest, type Reply, type Request } from '#core/envelope/frames.js';
 import { nodeId, term, type MembershipChange } from '#core/raft/index.js';
 import { Storage } from '#core/storage/index.js';
-import type { EncodedRequest } from '#services/client/session/session-types.js';
+import type { EncodedRequest } from '#library/session/session-types.js';
 import {
   Replica,
   type ReplicaConfig,

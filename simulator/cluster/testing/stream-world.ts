@@ -8,7 +8,7 @@ import { encodeCommand, Store } from '#core/kv/index.js';
 import { decode } from '#core/protobuf/index.js';
 import { nodeId } from '#core/raft/index.js';
 import { RangeResponse, SortOrder } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { type ReplicaConfig } from '#services/replica/replica-config.js';
 import { ReplicaCounters } from '#services/replica/replica-counters.js';
 import { RequestHandler, type NodeContext } from '#services/node/requests/request-handler.js';

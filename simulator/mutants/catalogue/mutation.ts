@@ -1,5 +1,5 @@
 /** The rules that a mutant replaces, by table. */
-import { SESSION_RULES, type SessionRules } from '#services/client/session/session.js';
+import { SESSION_RULES, type SessionRules } from '#library/session/session.js';
 import { DETECTOR_RULES, type DetectorRules } from '#core/failure-detector/index.js';
 import { productionRules, type StateRules } from '#core/kv/index.js';
 import { NODE_RULES, type NodeRules } from '#services/node/replica.js';

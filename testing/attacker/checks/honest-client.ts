@@ -1,7 +1,7 @@
 /** A client that uses etcd's API correctly. */
 import type { ClientHttp2Session, OutgoingHttpHeaders } from 'node:http2';
 import { setTimeout as pause } from 'node:timers/promises';
-import { RelevoError } from '#services/client/index.js';
+import { RelevoError } from '#library/index.js';
 import { frame, openCall, openConnection, statusIn, type Origin } from '../grpc.js';
 import type { Schema } from '../inputs/schema.js';
 import { Violation } from './violation.js';

@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { get } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Relevo } from '#services/client/index.js';
+import { Relevo } from '#library/index.js';
 import type { Deployment, Port } from '../deployment.js';
 import { COUNTER } from './contents.js';
 import { retryIfOverloaded, type HonestClient } from './honest-client.js';

@@ -3,7 +3,7 @@ import { once, type EventEmitter } from 'node:events';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { Relevo } from '#services/client/index.js';
+import type { Relevo } from '#library/index.js';
 
 export interface Client {
   put(key: string, value: Buffer): Promise<unknown>;
@@ -46,7 +46,7 @@ interface Etcd3Put {
 
 /** `build`: the folder of a built commit. */
 export async function connectRelevo(build: string, endpoints: readonly string[]): Promise<Client> {
-  const url = pathToFileURL(join(build, 'dist/services/client/index.js'));
+  const url = pathToFileURL(join(build, 'dist/lib/api/index.cjs'));
   const library = (await import(url.href)) as { Relevo: typeof Relevo };
   const client = await library.Relevo.connect(endpoints);
   return {

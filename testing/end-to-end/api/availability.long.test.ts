@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Metadata, status, type ServiceError } from '@grpc/grpc-js';
-import type { RelevoError } from '#services/client/index.js';
+import type { RelevoError } from '#library/index.js';
 import type { Cluster } from '#tools/cluster/index.js';
 import { Subject } from '../../etcd/behaviours/subject.js';
 import {

@@ -6,7 +6,7 @@ import { format } from 'node:util';
 import { compileFunction } from 'node:vm';
 import { transform } from 'esbuild';
 import { execa } from 'execa';
-import * as library from '#services/client/package/index.js';
+import * as library from '#library/package/index.js';
 import type { Cluster } from '#tools/cluster/index.js';
 import { runPageExample } from '../../etcd/clients/page-examples.js';
 import { REPOSITORY } from '../../fault-injection/repository.js';

@@ -1,6 +1,6 @@
 /** A request that begins after the deadline of a key does not see it. All processes share the clock of this host. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Relevo } from '#services/client/index.js';
+import type { Relevo } from '#library/index.js';
 import { emptyCluster, type Fixture } from '../fixture.js';
 
 const base64 = (text: string) => Buffer.from(text).toString('base64');

@@ -1,4 +1,4 @@
-import type { Change, Watcher } from '#services/client/index.js';
+import type { Change, Watcher } from '#library/index.js';
 
 /** Reads a watch until it has brought `count` changes, and ends it. */
 export async function takeChanges(watch: Watcher, count: number): Promise<Change[]> {

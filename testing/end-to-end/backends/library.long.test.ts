@@ -1,7 +1,7 @@
 /** What the library promises on both back ends, also through failovers. */
 import { once } from 'node:events';
 import fc from 'fast-check';
-import type { Change, Mirror, Relevo } from '#services/client/index.js';
+import type { Change, Mirror, Relevo } from '#library/index.js';
 import type { ClusterProcess } from '#tools/cluster/index.js';
 import { Connection } from '../../etcd/connection.js';
 import { leaderAmong } from '../../etcd/metrics.js';

@@ -9,7 +9,7 @@ import { FIRST_LEASE, RECORDS_PREFIX } from '#core/api/reserved.js';
 import { ArchiveClient, ArchiveReport } from '#proto/generated/relevo/v1/admin.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { fileName } from '#services/archiver/layout.js';
-import type { Relevo, RelevoClient } from '#services/client/index.js';
+import type { Relevo, RelevoClient } from '#library/index.js';
 import { Random } from '#simulator/cluster/random.js';
 import { untilItAnswers, type EtcdCluster } from '../../bench/etcd/etcd-cluster.js';
 import { seeds } from '../../jest/seed.js';

@@ -10,7 +10,7 @@ import { movedStore } from '#core/kv/etcd-snapshot/testing/databases.js';
 import { decodeViews } from '#core/protobuf/index.js';
 import { SnapshotResponse } from '#proto/generated/messages.js';
 import { ExitCode } from '#services/client/cli/index.js';
-import { hasCode, Relevo } from '#services/client/index.js';
+import { hasCode, Relevo } from '#library/index.js';
 import type { Cluster } from '#tools/cluster/index.js';
 import { sized } from '../../jest/size.js';
 import { needsEtcd, proxyBefore, sharedEtcd } from '../etcd-fixture.js';

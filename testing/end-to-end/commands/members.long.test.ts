@@ -3,7 +3,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import type { ClusterResponse, MemberList } from '#proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
 import { ExitCode, exitCodeForError, StatusClient } from '#services/client/cli/index.js';
-import { Relevo, type Transfer } from '#services/client/index.js';
+import { Relevo, type Transfer } from '#library/index.js';
 import { waitForEqualFiles, type Cluster, type ClusterNode } from '#tools/cluster/index.js';
 import { Load } from '../../load/load.js';
 import {

@@ -1,5 +1,5 @@
 /** Writes a random history to a cluster, and computes the state of each revision without reading the cluster. */
-import type { LeaseId, Relevo, TxnOperation } from '#services/client/index.js';
+import type { LeaseId, Relevo, TxnOperation } from '#library/index.js';
 import type { Random } from '#simulator/cluster/random.js';
 
 /** Keys and values are hexadecimal. */

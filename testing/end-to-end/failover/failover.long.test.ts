@@ -16,7 +16,7 @@ import { cleanUp, linkTo, listen } from '#runtime/rpc/peer/testing/loopback.js';
 import { dialStream } from '#runtime/rpc/transport/dial-stream.js';
 import { cluster as makeCertificates, profileIn } from '#runtime/tls/testing/certificates.js';
 import { fixedIdentity } from '#runtime/tls/testing/handshake.js';
-import { Relevo } from '#services/client/index.js';
+import { Relevo } from '#library/index.js';
 import {
   parseScenario,
   runScenario as startRun,

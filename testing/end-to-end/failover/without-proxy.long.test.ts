@@ -1,8 +1,8 @@
 /** The library goes on at a node while its only proxy is away. The unit tests of `session/` have the rules. */
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
-import { Relevo, RelevoError } from '#services/client/index.js';
-import { argumentsFor, LIBRARY_METHODS } from '#services/client/testing/library-methods.js';
+import { Relevo, RelevoError } from '#library/index.js';
+import { argumentsFor, LIBRARY_METHODS } from '#library/testing/library-methods.js';
 import { afterTest, idleCluster, leaderOf, ownCluster, until, untilLive } from '../fixture.js';
 import { ADA, ownClusterWithUsers, READER, WITH_TLS_AND_USERS } from '../security/clusters.js';
 

@@ -20,7 +20,7 @@ import { logIndex, term } from '#core/raft/index.js';
 import { encodeEntries } from '#core/storage/index.js';
 import { COMMITTED, IDENTITY, KEYS, segmentPath } from '#core/storage/paths.js';
 import { lineFile } from '#core/storage/snapshot/line-file.js';
-import { Relevo } from '#services/client/index.js';
+import { Relevo } from '#library/index.js';
 import { DESTROYING, SPARING } from '#services/node/process/testing/edits.js';
 import {
   Cluster,

@@ -1,5 +1,5 @@
 /** A real node on a real disk whose sync fails. Linux then has bytes in its cache that the disk lacks. */
-import { Relevo } from '#services/client/index.js';
+import { Relevo } from '#library/index.js';
 import { chooseNodePorts } from '#tools/cluster/ports.js';
 import { needs } from '../../jest/needs.js';
 import { whyNoPower } from '../../power-cuts/power.js';

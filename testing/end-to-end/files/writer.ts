@@ -3,7 +3,7 @@
  * can be paused together with its node.
  */
 import process from 'node:process';
-import { Relevo } from '#services/client/index.js';
+import { Relevo } from '#library/index.js';
 
 /** Several independent writers, so that some writes wait while others go to the disk. */
 const CLIENTS = 8;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { inspectDirectory } from '#services/client/cli/files/data-directory.js';
 import { splitWords } from '#services/client/cli/prompt/shell-words.js';
-import type { Relevo } from '#services/client/index.js';
+import type { Relevo } from '#library/index.js';
 import { ClusterProcess, type Cluster, type ClusterNode } from '#tools/cluster/index.js';
 import { Watches } from '../../etcd/watches.js';
 import {

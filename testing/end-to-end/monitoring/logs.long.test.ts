@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
-import { Relevo } from '#services/client/index.js';
+import { Relevo } from '#library/index.js';
 import type { Cluster } from '#tools/cluster/index.js';
 import { needs } from '../../jest/needs.js';
 import { FIRST_NODE_ID, folderWithDotEnv } from '../by-hand.js';

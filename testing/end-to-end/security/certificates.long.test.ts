@@ -19,7 +19,7 @@ import { clientProfile, CLUSTER_SERVER_NAME, type TlsIdentity } from '#runtime/t
 import { DAY_MS, identityIn, issuedIn, read, TERMS } from '#runtime/tls/testing/certificates.js';
 import { fixedIdentity } from '#runtime/tls/testing/handshake.js';
 import { hasOpenssl, LOOPBACK, OpensslFolder } from '#runtime/tls/testing/openssl.js';
-import { Relevo } from '#services/client/index.js';
+import { Relevo } from '#library/index.js';
 import type { Cluster } from '#tools/cluster/index.js';
 import { KVClient, RangeRequest } from '../../generated/etcd/rpc.js';
 import { needs } from '../../jest/needs.js';

@@ -14,7 +14,7 @@ import { WatchResponse } from '#proto/generated/messages.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { clientTlsOptions } from '#runtime/rpc/transport/client-tls.js';
 import { openClient } from '#runtime/rpc/transport/open-client.js';
-import { Calls, DEFAULT_CALL, encodeRequest, networkTransport } from '#services/client/index.js';
+import { Calls, DEFAULT_CALL, encodeRequest, networkTransport } from '#library/index.js';
 import { isRefusal, OTHER, type Caller } from './ways-in.js';
 
 const TIMEOUT_MS = 10_000;

@@ -31,7 +31,7 @@ import { headers, PREFACE, reset, settings } from '#runtime/rpc/server/testing/f
 import { RawConnection } from '#runtime/rpc/server/testing/raw-connection.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';
 import { identityIn } from '#runtime/tls/testing/certificates.js';
-import { encodeRequest } from '#services/client/index.js';
+import { encodeRequest } from '#library/index.js';
 import { EtcdConnection } from '../../bench/etcd/etcd-connection.js';
 import { startProxyHere } from '../../etcd/behind-proxy.js';
 import { afterTest, leaderOf, sharedCluster, until, type Fixture } from '../fixture.js';

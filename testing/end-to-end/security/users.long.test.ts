@@ -11,7 +11,7 @@ import { ObserverService } from '#proto/generated/relevo/v1/observe.js';
 import { NodeObserver } from '#runtime/rpc/admin/observer.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { CODE_TRAILER, OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
-import { RelevoError } from '#services/client/index.js';
+import { RelevoError } from '#library/index.js';
 import type { Cluster } from '#tools/cluster/index.js';
 import {
   afterTest,

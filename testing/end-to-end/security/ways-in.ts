@@ -12,7 +12,7 @@ import { metadataOf } from '#runtime/rpc/caller.js';
 import { clientTlsOptions } from '#runtime/rpc/transport/client-tls.js';
 import { openClient } from '#runtime/rpc/transport/open-client.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';
-import type { Relevo } from '#services/client/index.js';
+import type { Relevo } from '#library/index.js';
 
 export interface Caller {
   readonly name: string;

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
-import { Relevo } from '#services/client/index.js';
+import { Relevo } from '#library/index.js';
 import { until } from '#tools/cluster/until.js';
 import { DAY_SECONDS } from './clocks.js';
 

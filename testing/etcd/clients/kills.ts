@@ -1,7 +1,7 @@
 /** Runs the programs, and kills the leader. */
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Relevo } from '#services/client/index.js';
+import type { Relevo } from '#library/index.js';
 import type { Cluster } from '#tools/cluster/index.js';
 import type { Client } from './clients.js';
 import { prefixOf, Program } from './program.js';

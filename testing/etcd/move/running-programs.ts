@@ -7,7 +7,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Relevo, RelevoError } from '#services/client/index.js';
+import { Relevo, RelevoError } from '#library/index.js';
 import { Cluster, until } from '#tools/cluster/index.js';
 import { run, startEtcd, type Programs, type Store } from './stores.js';
 

@@ -4,7 +4,7 @@ import { chmodSync, cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
-import type { Relevo } from '#services/client/index.js';
+import type { Relevo } from '#library/index.js';
 import { Cluster } from '#tools/cluster/index.js';
 import { REPOSITORY } from '../../fault-injection/repository.js';
 import { DatabaseHost } from './database-host.js';

@@ -1,4 +1,4 @@
-import type { Relevo } from '#services/client/index.js';
+import type { Relevo } from '#library/index.js';
 import { RelevoStore } from './relevo-store.js';
 
 const FAILED = { succeeded: false, revision: 7, results: [{ kind: 'range', pairs: [] }] };

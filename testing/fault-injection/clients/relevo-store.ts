@@ -6,7 +6,7 @@ import {
   type Pair,
   type Served,
   type TxnOperation,
-} from '#services/client/index.js';
+} from '#library/index.js';
 import { PAIR_KEYS, statusOf } from '#simulator/cluster/clients/actions.js';
 import type { Action, Answer, Status } from '#simulator/cluster/oracle/history.js';
 import { CallFailed, NO_ANSWER, type Store } from './store.js';

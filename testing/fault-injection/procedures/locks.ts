@@ -6,7 +6,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Relevo } from '#services/client/index.js';
+import { Relevo } from '#library/index.js';
 import { GO_HARNESS } from '../../bench/etcd/go-programs.js';
 import { nodeThatIs, procedure, type Fault, type World } from '../faults/fault.js';
 

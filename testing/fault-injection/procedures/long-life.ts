@@ -8,7 +8,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { createHistogram, performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Relevo } from '#services/client/index.js';
+import type { Relevo } from '#library/index.js';
 import type { Cluster } from '#tools/cluster/index.js';
 import { procedure, type Fault, type World } from '../faults/fault.js';
 

@@ -2,7 +2,7 @@
  * Puts without end against a small heap: they are refused at the quota, no process ends, every node restarts,
  * and deletes make room.
  */
-import { RelevoError, type Relevo } from '#services/client/index.js';
+import { RelevoError, type Relevo } from '#library/index.js';
 import { until } from '#tools/cluster/index.js';
 import { procedure } from '../faults/fault.js';
 

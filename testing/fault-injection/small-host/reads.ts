@@ -1,7 +1,7 @@
 /** Honest clients that read much, or slowly. Each function returns a text for the report. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { RangePart, Relevo } from '#services/client/index.js';
+import type { RangePart, Relevo } from '#library/index.js';
 import { HonestClient } from '../../attacker/checks/honest-client.js';
 import { openCall, openConnection } from '../../attacker/grpc.js';
 import { EtcdRpc } from '../clients/etcd-rpc.js';

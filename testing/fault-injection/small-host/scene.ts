@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { createSecureContext } from 'node:tls';
-import { Relevo } from '#services/client/index.js';
+import { Relevo } from '#library/index.js';
 import { sumOfMetric } from '../../bench/metrics.js';
 import type { Cluster } from '#tools/cluster/index.js';
 import { HonestClient } from '../../attacker/checks/honest-client.js';

@@ -1,5 +1,5 @@
 /** Honest clients that write as fast as they can. Each function returns a text for the report. */
-import { RelevoError } from '#services/client/index.js';
+import { RelevoError } from '#library/index.js';
 import { isNoSpace } from '../clients/etcd-store.js';
 import { EtcdRpc } from '../clients/etcd-rpc.js';
 import { BALLAST } from '../systems/system.js';

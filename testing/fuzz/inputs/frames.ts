@@ -16,7 +16,7 @@ import {
   type Welcome,
 } from '#core/envelope/frames.js';
 import { Position } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { encodeRequest } from '#library/session/encoded-request.js';
 import { SECRET } from '../../attacker/inputs/hostile.js';
 import { hostileTexts, weighted } from './mutations.js';
 

@@ -5,8 +5,8 @@ import {
   RangeResponse,
   TxnResponse,
 } from '#proto/generated/messages.js';
-import { RelevoError } from '#services/client/library/error.js';
-import * as results from '#services/client/library/results.js';
+import { RelevoError } from '#library/error.js';
+import * as results from '#library/results.js';
 import { encodedResponses } from '../inputs/frames.js';
 import { damagedMessages } from '../inputs/mutations.js';
 import { holds, unlessRefused, type Target } from '../target.js';

@@ -9,8 +9,8 @@ import {
   type Request,
   type Welcome,
 } from '#core/envelope/frames.js';
-import { ClientSession } from '#services/client/session/session.js';
-import { SESSION_DEFAULTS, type SessionEvent } from '#services/client/session/session-types.js';
+import { ClientSession } from '#library/session/session.js';
+import { SESSION_DEFAULTS, type SessionEvent } from '#library/session/session-types.js';
 import { replies, WELCOME, welcomes } from '../inputs/frames.js';
 import { weighted } from '../inputs/mutations.js';
 import { holds, type Target } from '../target.js';

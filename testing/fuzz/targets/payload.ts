@@ -13,7 +13,7 @@ import {
 } from '#core/kv/index.js';
 import { decode, type MessageType } from '#core/protobuf/index.js';
 import { validateRequest } from '#services/replica/validation.js';
-import type { EncodedRequest } from '#services/client/session/session-types.js';
+import type { EncodedRequest } from '#library/session/session-types.js';
 import { encodedRequests } from '../inputs/frames.js';
 import { splices, weighted, wireChanges } from '../inputs/mutations.js';
 import { checkMessage, checkSame, holds, type Target } from '../target.js';

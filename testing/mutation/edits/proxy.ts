@@ -80,7 +80,7 @@ export const PROXY_EDITS: readonly Edit[] = [
   },
   {
     name: 'a client keeps the advice of a reply whose outcome it changes',
-    file: 'services/client/session/settlements.ts',
+    file: 'library/session/settlements.ts',
     right: 'becameUnknown ? restateAsUnknown(reply) : reply.message',
     wrong: 'reply.message',
     symptom: 'a message agrees with its outcome',
@@ -92,7 +92,7 @@ export const PROXY_EDITS: readonly Edit[] = [
   },
   {
     name: 'a client awaits a write that has its answer',
-    file: 'services/client/session/settlements.ts',
+    file: 'library/session/settlements.ts',
     right: 'this.#session.writeSession.release(call, /* succeeded */ true);',
     wrong: '',
     symptom: 'a session awaits only unsettled writes',

@@ -33,7 +33,7 @@ export const REQUEST_EDITS: readonly Edit[] = [
     // A client confirms the answers to all its earlier writes, even those that it still awaits.
     name: 'everything-confirmed',
     source: 'dissertation, 6.3 (the lowest sequence number awaited)',
-    file: 'services/client/session/write-session.ts',
+    file: 'library/session/write-session.ts',
     right: 'call.session === this.id ? this.#lowestAwaited : call.lowestAwaited',
     wrong: 'call.sequence',
     symptom: 'exactly once',
@@ -43,7 +43,7 @@ export const REQUEST_EDITS: readonly Edit[] = [
     // A client calls a write "not done" because its last attempt failed, although an earlier one may have succeeded.
     name: 'done-and-told-undone',
     source: 'Jepsen, "indeterminate operations"; design, "Errors tell three things apart"',
-    file: 'services/client/session/settlements.ts',
+    file: 'library/session/settlements.ts',
     right: "call.mayBeApplied ? 'unknown' : 'not-done'",
     wrong: "'not-done'",
     symptom: 'history',
@@ -53,7 +53,7 @@ export const REQUEST_EDITS: readonly Edit[] = [
     // A write that an expired session refused is sent in a new session, although the old one may have applied it.
     name: 'moved-after-expiry',
     source: 'reliability, faults ("expired session: error, never re-apply"); dissertation, 6.3',
-    file: 'services/client/session/session.ts',
+    file: 'library/session/session.ts',
     right: 'Outcome.refused && !call.mayBeApplied',
     wrong: 'Outcome.refused',
     symptom: 'history',

@@ -62,7 +62,7 @@ export const REST_EDITS: readonly Edit[] = [
   },
   {
     name: 'a session never closes',
-    file: 'services/client/session/session.ts',
+    file: 'library/session/session.ts',
     right: "if (this.#phase.kind === 'open') this.#phase = { kind: 'draining' };",
     wrong: '',
     symptom: 'a session that was closed ends',

@@ -6,7 +6,7 @@
 import type { InflictRequest } from '#proto/generated/relevo/v1/observe.js';
 import { NodeObserver } from '#runtime/rpc/admin/observer.js';
 import { ExitCode, PreconditionFailed, type Invocation } from '#services/client/cli/index.js';
-import { loadIdentity } from '#services/client/library/tls.js';
+import { loadIdentity } from '#library/tls.js';
 import type { Cluster, ClusterNode } from '../cluster.js';
 import { cutOffFrom } from '../cuts.js';
 import { print } from './output.js';

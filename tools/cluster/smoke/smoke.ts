@@ -10,7 +10,7 @@ import {
   terminalEnvironment,
 } from '#services/client/cli/index.js';
 import { runLine } from '#services/client/cli/prompt/run-line.js';
-import type { RelevoClient } from '#services/client/index.js';
+import type { RelevoClient } from '#library/index.js';
 import { Cluster, type ClusterOptions } from '../cluster.js';
 import { ClusterError } from '../error.js';
 import { describeEnd, endNode } from '../failover.js';

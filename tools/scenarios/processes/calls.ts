@@ -2,7 +2,7 @@
  * Sends the requests of a scenario with real clients, through the proxy or to one node. A request runs in the
  * background and has a number, so that the scenario can continue and check its outcome later.
  */
-import { RelevoError, type RelevoClient } from '#services/client/index.js';
+import { RelevoError, type RelevoClient } from '#library/index.js';
 import type { CallView, StageAction, StageVia } from '#simulator/scenarios/index.js';
 import type { Cluster } from '../../cluster/index.js';
 

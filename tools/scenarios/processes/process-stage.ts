@@ -7,7 +7,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { newestSnapshot } from '#services/client/cli/index.js';
-import { Relevo } from '#services/client/index.js';
+import { Relevo } from '#library/index.js';
 import type {
   Answer,
   StageAction,

@@ -10,7 +10,7 @@ import { parseEndpoint } from '#runtime/config/index.js';
 import { connectionCauses, isPartitioned, mayNodeBeRestarting } from './connection-causes.js';
 import { streamEnd } from '#runtime/rpc/transport/stream-end.js';
 import { probeCause } from '#runtime/rpc/transport/port-probe.js';
-import { hasCode, RelevoError } from '../../index.js';
+import { hasCode, RelevoError } from '#library/index.js';
 import type { Connections } from '../connections.js';
 import type { CliEnvironment } from '../environment.js';
 import { printable } from '#core/text/safe-text.js';

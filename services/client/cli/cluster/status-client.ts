@@ -11,7 +11,7 @@ import {
   type ServiceError,
 } from '@grpc/grpc-js';
 import type { Profile, TlsIdentity } from '#runtime/tls/index.js';
-import { loadIdentity } from '../../library/tls.js';
+import { loadIdentity } from '#library/tls.js';
 import { adminClient, evaluateHealth, type ClusterView } from '#runtime/rpc/admin/admin.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { OUTCOME_TRAILER } from '#runtime/rpc/errors.js';

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { STATE_INTERVAL_MS } from '#core/envelope/frames.js';
 import { decodeText } from '#runtime/text/encoding.js';
-import type { Access, Auth, KeySelector, Permission, WriteOptions } from '../../index.js';
+import type { Access, Auth, KeySelector, Permission, WriteOptions } from '#library/index.js';
 import { describeNode } from '../cluster/status-client.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';

@@ -2,7 +2,7 @@
  * `relevo cas` (compare and swap) writes a key only if a condition holds. Otherwise it shows the value that the
  * key had at that moment.
  */
-import type { Compare, Data, Pair, Written } from '../../index.js';
+import type { Compare, Data, Pair, Written } from '#library/index.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';

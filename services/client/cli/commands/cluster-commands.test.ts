@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ReportedNode } from '#runtime/rpc/admin/admin.js';
 import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
-import { RelevoError, transferLeadership } from '../../index.js';
+import { RelevoError, transferLeadership } from '#library/index.js';
 import { AdminRefused } from '../cluster/status-client.js';
 import { TestWorld, type HeardCluster } from '../testing/test-world.js';
 import { Connections } from '../connections.js';

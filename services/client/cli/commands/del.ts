@@ -1,5 +1,5 @@
 /** `relevo del` deletes one key, or all keys with a prefix in one revision. */
-import { endOfPrefix } from '../../index.js';
+import { endOfPrefix } from '#library/index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, nullIf, UsageError } from '../exit-code.js';
 import type { Command } from '../command.js';

@@ -1,5 +1,5 @@
 /** `relevo expire` gives a key a new time to live, and keeps its value. */
-import { hasCode } from '../../index.js';
+import { hasCode } from '#library/index.js';
 import type { Command } from '../command.js';
 import { ExitCode } from '../exit-code.js';
 import { parseArgument, parseSeconds } from '../option-values.js';

@@ -1,7 +1,7 @@
 /** `relevo export` prints keys in a format that `relevo import` reads: that of keys.txt, `.env`, JSON or YAML. */
 import { Option } from 'commander';
 import { NO_LEASE, ReadableBytes } from '#core/kv/index.js';
-import { decodeUtf8, describeKey } from '../../library/utf8.js';
+import { decodeUtf8, describeKey } from '#library/utf8.js';
 import type { Command } from '../command.js';
 import { ExitCode, PreconditionFailed, UsageError } from '../exit-code.js';
 import { requireSeparator } from '../formats/entries.js';

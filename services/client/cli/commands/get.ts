@@ -1,5 +1,5 @@
 /** `relevo get` reads the value of one key, now or at an earlier revision. */
-import type { Pair } from '../../index.js';
+import type { Pair } from '#library/index.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';

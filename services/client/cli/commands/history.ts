@@ -1,5 +1,5 @@
 /** `relevo history` shows what changed below a prefix, when, and who did it. */
-import type { Change } from '../../index.js';
+import type { Change } from '#library/index.js';
 import type { Command } from '../command.js';
 import { ExitCode } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';

@@ -6,7 +6,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { sized } from '#testing/jest/size.js';
-import type { RelevoClient } from '../../index.js';
+import type { RelevoClient } from '#library/index.js';
 import { splitWords } from '../prompt/shell-words.js';
 import { TestWorld } from '../testing/test-world.js';
 

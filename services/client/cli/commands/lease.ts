@@ -1,9 +1,9 @@
 /** `relevo lease` grants, renews, revokes and lists leases. A lease is a time to live that several keys can share. */
-import { hasCode, type LeaseId } from '../../index.js';
+import { hasCode, type LeaseId } from '#library/index.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { bytesJson } from '../../library/utf8.js';
+import { bytesJson } from '#library/utf8.js';
 import { parseArgument, parseLeaseId, parseWholeSeconds } from '../option-values.js';
 import { withSubcommands, type Actions } from '../subcommands.js';
 import { reportWritten } from '../output/results.js';

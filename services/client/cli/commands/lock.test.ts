@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import process from 'node:process';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Relevo } from '../../index.js';
+import { Relevo } from '#library/index.js';
 import { withSteppedClock } from '../testing/stepped-clock.js';
 import { TestWorld } from '../testing/test-world.js';
 

@@ -3,9 +3,9 @@
  * etcdctl. They hold their key until Ctrl+C, or while a program runs.
  */
 import { once } from 'node:events';
-import type { LockOptions, Ownership } from '../../index.js';
+import type { LockOptions, Ownership } from '#library/index.js';
 import { quoteText } from '#core/text/safe-text.js';
-import { describeHolder } from '../../library/holder.js';
+import { describeHolder } from '#library/holder.js';
 import { formatBytes } from '../output/bytes.js';
 import { printableLine } from '#core/text/safe-text.js';
 import { ExitCode, UsageError } from '../exit-code.js';

@@ -1,12 +1,12 @@
 /** `relevo ls` lists the keys with a prefix. It reads all pages at the same revision, so the list is consistent. */
 import { Option } from 'commander';
 import { NO_LEASE } from '#core/kv/index.js';
-import type { Pair, RangeOptions } from '../../index.js';
+import type { Pair, RangeOptions } from '#library/index.js';
 import { formatBytes } from '../output/bytes.js';
 import { NO_LIMIT, readLevel, readPages, type Folder } from '../pages.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { bytesJson } from '../../library/utf8.js';
+import { bytesJson } from '#library/utf8.js';
 import { pairJson } from '../output/results.js';
 import { formatSource } from '../output/source.js';
 import { describeTimesLeft } from '../output/time-left.js';

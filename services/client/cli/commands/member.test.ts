@@ -1,7 +1,7 @@
 import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
 import type { Member, MemberList } from '#proto/generated/relevo/v1/admin.js';
 import { unknownNodeState } from '#runtime/rpc/admin/admin.js';
-import { RelevoError, type MemberChange } from '../../index.js';
+import { RelevoError, type MemberChange } from '#library/index.js';
 import { TestWorld } from '../testing/test-world.js';
 
 const notReady = (message: string) => new RelevoError('learner-not-ready', 'refused', message);

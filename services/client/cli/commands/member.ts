@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Member, MemberList } from '#proto/generated/relevo/v1/admin.js';
 import { shellQuote } from '#core/text/shell-quote.js';
-import { RelevoError, type MemberChange } from '../../index.js';
+import { RelevoError, type MemberChange } from '#library/index.js';
 import type { Invocation } from '../invocation.js';
 import {
   asPartlyDone,

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import process from 'node:process';
 import { InvalidArgumentError } from 'commander';
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
-import { hasCode } from '../../index.js';
+import { hasCode } from '#library/index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { Display, type Verdict } from '../probe/display.js';

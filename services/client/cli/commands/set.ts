@@ -1,5 +1,5 @@
 /** `relevo set` writes one key, optionally with a time to live or a lease. */
-import type { LeaseId } from '../../index.js';
+import type { LeaseId } from '#library/index.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { parseLeaseId, parseSeconds } from '../option-values.js';
 import { VALUES_HELP, type Command } from '../command.js';

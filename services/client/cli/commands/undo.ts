@@ -1,6 +1,6 @@
 /** `relevo undo` writes past values again. docs/backup.md describes it. */
 import { InvalidArgumentError, Option } from 'commander';
-import { hasCode } from '../../index.js';
+import { hasCode } from '#library/index.js';
 import type { Command } from '../command.js';
 import { ExitCode, PreconditionFailed, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';

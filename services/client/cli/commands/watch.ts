@@ -1,7 +1,7 @@
 /** `relevo watch` prints each change of the keys with a prefix exactly once, also across a failover. */
 import { Option } from 'commander';
-import type { Change } from '../../index.js';
-import { toPutChange } from '../../library/pairs.js';
+import type { Change } from '#library/index.js';
+import { toPutChange } from '#library/pairs.js';
 import { NO_LIMIT, readPages } from '../pages.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';

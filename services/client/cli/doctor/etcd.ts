@@ -10,7 +10,7 @@ import type { EtcdBackend } from '#runtime/config/index.js';
 import { adminClient } from '#runtime/rpc/admin/admin.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { asBuffer } from '#runtime/rpc/transport/encoded-message.js';
-import { loadIdentity } from '../../library/tls.js';
+import { loadIdentity } from '#library/tls.js';
 import { badFinding, okFinding, type Finding } from './finding.js';
 import { retryIfSlow } from './slow-server.js';
 

@@ -1,7 +1,7 @@
 /** Converts keys and values between the text of the command line and the bytes of the store. */
 import { printableLine } from '#core/text/safe-text.js';
 import { UsageError } from '../exit-code.js';
-import { decodeUtf8 } from '../../library/utf8.js';
+import { decodeUtf8 } from '#library/utf8.js';
 
 /** Encodes the argument as UTF-8, or decodes it from base64. Throws a UsageError for invalid base64. */
 export function parseBytes(argument: string, isBase64: boolean): Uint8Array {

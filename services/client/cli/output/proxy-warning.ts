@@ -1,6 +1,6 @@
 /** Says that a command works without a proxy. The warning goes to standard error, so it disturbs no script. */
 import { printable } from '#core/text/safe-text.js';
-import type { RelevoClient } from '../../index.js';
+import type { RelevoClient } from '#library/index.js';
 import type { Output } from '../environment.js';
 
 /** One command warns at most once. */

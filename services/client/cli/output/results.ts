@@ -1,8 +1,8 @@
 /** Prints the results that several commands share, so that a write or a missing key looks the same in all of them. */
-import type { Change, Pair, Served, Written } from '../../index.js';
+import type { Change, Pair, Served, Written } from '#library/index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { bytesJson } from '../../library/utf8.js';
+import { bytesJson } from '#library/utf8.js';
 import { formatSource } from './source.js';
 
 /**

@@ -1,7 +1,7 @@
 /** The remaining time of keys, which `get` and `ls` show at a terminal. A pipe gets the same output for every key. */
 import { deadlineOf, isDeadline, secondsUntil } from '#core/api/reserved.js';
 import { NO_LEASE } from '#core/kv/index.js';
-import type { LeaseId } from '../../index.js';
+import type { LeaseId } from '#library/index.js';
 import type { Invocation } from '../invocation.js';
 
 /** The timeout is short, because the question delays a finished answer. */

@@ -9,7 +9,7 @@ import { ClusterChanges, type NodeStatus } from '../../probe/cluster-changes.js'
 import type { ProbeEvent } from '../../probe/events.js';
 import { Ledger, type WriteCounts } from '../../probe/ledger.js';
 import { Pauses } from '../../probe/pauses.js';
-import { RelevoError, type CallOptions, type RelevoClient } from '../../index.js';
+import { RelevoError, type CallOptions, type RelevoClient } from '#library/index.js';
 import type { Invocation } from '../invocation.js';
 import { exitCodeForError, Interrupted } from '../exit-code.js';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
-import { RelevoError } from '../../index.js';
+import { RelevoError } from '#library/index.js';
 import { Prompt } from './prompt.js';
 import { settingsForEndpoints } from '../settings.js';
 import { TestWorld } from '../testing/test-world.js';

@@ -1,6 +1,6 @@
 /** The interactive prompt of `relevo` and `npm start`. It runs one command per line, and shows the current leader. */
 import { createInterface, type Interface } from 'node:readline';
-import type { User } from '../../index.js';
+import type { User } from '#library/index.js';
 import { findLeader } from '../cluster/status-client.js';
 import { Completer, type Completion } from './complete.js';
 import { Connections } from '../connections.js';

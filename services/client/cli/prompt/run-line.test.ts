@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import type { ConnectOptions } from '../../index.js';
+import type { ConnectOptions } from '#library/index.js';
 import { Connections } from '../connections.js';
 import { runLine } from './run-line.js';
 import { settingsForEndpoints } from '../settings.js';

@@ -3,7 +3,7 @@
  * with the settings of the prompt as its defaults.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { toTlsProfile } from '../../library/tls.js';
+import { toTlsProfile } from '#library/tls.js';
 import { printable } from '#core/text/safe-text.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { runCommand, type CommandContext } from '../run-command.js';

@@ -22,7 +22,7 @@ import { SimulatedDisk } from '#simulator/cluster/disk/disk.js';
 import { Random } from '#simulator/cluster/random.js';
 import { Replica, type ReplicaEvent } from '#services/node/replica.js';
 import { replicaConfig } from '#services/replica/testing/config.js';
-import type { Link, LinkEvents, Transport } from '../../index.js';
+import type { Link, LinkEvents, Transport } from '#library/index.js';
 
 /** Long enough for the answers that a node delays, such as the messages of watches. */
 const TIME_PER_EVENT_MS = 10;

@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { Relevo, type MemberChange, type Transfer } from '../../index.js';
+import { Relevo, type MemberChange, type Transfer } from '#library/index.js';
 import { runCli, type Terminal } from '../run-cli.js';
 import { COMMANDS } from '../commands/index.js';
 import type { Failover } from '#proto/generated/relevo/v1/status.js';

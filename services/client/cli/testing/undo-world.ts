@@ -1,6 +1,6 @@
 /** What the tests of `undo` and of its saved plans share. The node's first write has revision 2. */
 import { unknownNodeState } from '#runtime/rpc/admin/admin.js';
-import type { RelevoClient } from '../../index.js';
+import type { RelevoClient } from '#library/index.js';
 import { splitWords } from '../prompt/shell-words.js';
 import { TestWorld } from './test-world.js';
 

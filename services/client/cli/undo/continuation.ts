@@ -1,5 +1,5 @@
 /** Plans `undo --resume` and `undo --rollback`. It reads the keys and their history, and `Review` decides. */
-import { hasCode, type Change } from '../../index.js';
+import { hasCode, type Change } from '#library/index.js';
 import {
   needsHistory,
   Review,

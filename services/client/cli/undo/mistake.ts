@@ -1,5 +1,5 @@
 /** Plans the undo of a mistake, from the history of the cluster or from an archive. */
-import { hasCode } from '../../index.js';
+import { hasCode } from '#library/index.js';
 import { readArchivedDeletions, readArchivedKeys } from '../archive/past.js';
 import { PreconditionFailed } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';

@@ -2,7 +2,7 @@
  * Computes the writes of `undo` and `import` by comparing sorted states. Only the differences stay in memory.
  * A key with a lease belongs to a running program, so no plan creates, changes or deletes such a key.
  */
-import { hasCode, type LeaseId, type Pair } from '../../index.js';
+import { hasCode, type LeaseId, type Pair } from '#library/index.js';
 import type { Invocation } from '../invocation.js';
 import { keyAfter } from '../output/bytes.js';
 import { readPairs } from '../pages.js';

@@ -1,5 +1,5 @@
 /** Finds the changes among which `relevo undo` offers its choices. */
-import type { Pair } from '../../index.js';
+import type { Pair } from '#library/index.js';
 import type { Invocation } from '../invocation.js';
 import { FIRST_REVISION } from '../moment.js';
 import { hasLease } from './plan.js';

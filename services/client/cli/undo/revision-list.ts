@@ -1,6 +1,6 @@
 /** Finds the newest revisions that changed some keys, with their times and users, for `history` and `undo`. */
-import type { Change, KeySelector, Pair, RevisionKey, RevisionStamp } from '../../index.js';
-import { toPutChange } from '../../library/pairs.js';
+import type { Change, KeySelector, Pair, RevisionKey, RevisionStamp } from '#library/index.js';
+import { toPutChange } from '#library/pairs.js';
 import { nullIf } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { FIRST_REVISION, NEWEST_REVISION } from '../moment.js';

@@ -1,5 +1,5 @@
 /** Describes revisions for people, in `history` and `undo`. */
-import type { Change } from '../../index.js';
+import type { Change } from '#library/index.js';
 import type { Invocation } from '../invocation.js';
 import { formatKeyCount, describeEdit, formatKey } from './preview.js';
 import { actionOf, type HistoryBounds, type StampedRevision } from './revision-list.js';

@@ -1,5 +1,5 @@
 /** The keys that an undo or an import may change. */
-import type { Pair } from '../../index.js';
+import type { Pair } from '#library/index.js';
 import { UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { readPairs } from '../pages.js';

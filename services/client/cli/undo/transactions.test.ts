@@ -1,4 +1,4 @@
-import { RelevoError } from '../../index.js';
+import { RelevoError } from '#library/index.js';
 import type { Invocation } from '../invocation.js';
 import { writeBatches, type Batch } from './transactions.js';
 

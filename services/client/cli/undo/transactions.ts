@@ -1,7 +1,13 @@
 /** Writes the edits of a plan. Each transaction compares its keys with the revisions that the user has seen. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { WriteFailed } from '#runtime/lifecycle/atomic-file.js';
-import { hasCode, RelevoError, type RelevoClient, type Txn, type TxnResult } from '../../index.js';
+import {
+  hasCode,
+  RelevoError,
+  type RelevoClient,
+  type Txn,
+  type TxnResult,
+} from '#library/index.js';
 import type { WriteEvent } from '../../plans/journal.js';
 import type { Invocation } from '../invocation.js';
 import type { Edit } from './plan.js';

@@ -11,7 +11,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Method, MethodName } from '#core/api/methods.js';
-import { RelevoError } from '#services/client/index.js';
+import { RelevoError } from '#library/index.js';
 import type { CutOffReason, RouterReport } from '../../types.js';
 import { apiError } from './errors.js';
 import type { AnyHandler, ApiCall } from './handler.js';

@@ -13,7 +13,7 @@ import {
   type MessageType,
   type Rpc,
 } from '#core/protobuf/index.js';
-import { RelevoError } from '#services/client/index.js';
+import { RelevoError } from '#library/index.js';
 import type { CallMetrics, MethodCounters } from './call-metrics.js';
 import { isMachineMethod } from '../../api/index.js';
 import { endsByItself, type CallGate } from '../../shutdown.js';

@@ -1,7 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import { ERRORS, type ErrorCode } from '#core/api/errors.js';
 import { MalformedMessage } from '#core/protobuf/index.js';
-import { RelevoError } from '#services/client/index.js';
+import { RelevoError } from '#library/index.js';
 import { apiError, toApiFailure, statusError } from './errors.js';
 
 const CODES = Object.keys(ERRORS) as ErrorCode[];

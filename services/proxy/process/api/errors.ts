@@ -7,7 +7,7 @@ import { errorRule, Status, type ErrorCode, ERRORS } from '#core/api/errors.js';
 import { MalformedMessage } from '#core/protobuf/index.js';
 import { statusOf, type Failure } from '#runtime/rpc/errors.js';
 import { INTERNAL_ERROR, requestErrors } from '#runtime/rpc/request-errors.js';
-import { RelevoError } from '#services/client/index.js';
+import { RelevoError } from '#library/index.js';
 
 /** An error as a client gets it. `outcome` says whether the request may have taken effect (`unknown`) or not. */
 export interface ApiFailure extends Failure {

@@ -6,12 +6,7 @@
 import type { Method, MethodName, METHODS } from '#core/api/methods.js';
 import type { KnownCaller } from '#runtime/rpc/caller.js';
 import type { EncodedMessage } from '#runtime/rpc/transport/encoded-message.js';
-import type {
-  CallSettings,
-  CancelSignal,
-  OpenWatch,
-  WatchListener,
-} from '#services/client/index.js';
+import type { CallSettings, CancelSignal, OpenWatch, WatchListener } from '#library/index.js';
 import type { Headers, PageOptions } from '../../api/machine.js';
 
 /**

@@ -4,7 +4,7 @@
  */
 import { Status } from '#core/api/errors.js';
 import { NO_BYTES } from '#core/envelope/frames.js';
-import { RelevoError } from '#services/client/index.js';
+import { RelevoError } from '#library/index.js';
 import {
   createMachine,
   OutputMemory,

@@ -3,7 +3,7 @@
  * gateway create an `OpenCall` for each call, and end the call when the response is sent or the client has left.
  */
 import type { KnownCaller } from '#runtime/rpc/caller.js';
-import { parseRequestId, type CancelSignal } from '#services/client/index.js';
+import { parseRequestId, type CancelSignal } from '#library/index.js';
 import { apiError } from './errors.js';
 import type { ApiCall } from './handler.js';
 

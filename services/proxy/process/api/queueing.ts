@@ -4,7 +4,7 @@ import type { Ticket } from '#core/admission/fair-queue.js';
 import { Status } from '#core/api/errors.js';
 import type { Method } from '#core/api/methods.js';
 import { TIMEOUT_MS_MAX } from '#core/envelope/timeouts.js';
-import type { RelevoError } from '#services/client/index.js';
+import type { RelevoError } from '#library/index.js';
 import { apiError, statusError } from './errors.js';
 import type { ApiCall } from './handler.js';
 import { timeLeftMs } from './open-call.js';

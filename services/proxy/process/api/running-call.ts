@@ -7,7 +7,7 @@ import type { Method } from '#core/api/methods.js';
 import type { ClientMemory, Reservation } from '#core/memory/client-memory.js';
 import { totalLength } from '#core/protobuf/index.js';
 import { LongMessage, type EncodedMessage } from '#runtime/rpc/transport/encoded-message.js';
-import { RelevoError, type OpenWatch, type WatchEvent } from '#services/client/index.js';
+import { RelevoError, type OpenWatch, type WatchEvent } from '#library/index.js';
 import {
   SMALL_BYTES_MAX,
   type CallEvent,

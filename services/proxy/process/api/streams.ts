@@ -5,7 +5,7 @@
 import type { EventEmitter } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { CancelSignal } from '#services/client/index.js';
+import type { CancelSignal } from '#library/index.js';
 import type { Responses } from './handler.js';
 
 /** After this many requests, other clients get a turn of the event loop. One packet can hold thousands of requests. */

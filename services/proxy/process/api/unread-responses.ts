@@ -8,7 +8,7 @@
 import { Status } from '#core/api/errors.js';
 import type { ClientMemory, Reservation } from '#core/memory/client-memory.js';
 import type { EncodedMessage } from '#runtime/rpc/transport/encoded-message.js';
-import type { RelevoError } from '#services/client/index.js';
+import type { RelevoError } from '#library/index.js';
 import { OutputMemory, SMALL_BYTES_MAX } from '../../api/index.js';
 import { apiError, statusError } from './errors.js';
 import type { ApiCall } from './handler.js';

@@ -21,7 +21,7 @@ import { serverTimeoutMs, TIMEOUT_MS_MAX } from '#core/envelope/timeouts.js';
 import { decode } from '#core/protobuf/index.js';
 import { outcomeName } from '#runtime/rpc/errors.js';
 import { detached } from '#runtime/rpc/transport/encoded-message.js';
-import { RelevoError, type EncodedRequest, type OpenWatch } from '#services/client/index.js';
+import { RelevoError, type EncodedRequest, type OpenWatch } from '#library/index.js';
 import { RouterCalls } from '../../api/index.js';
 import { apiError } from './errors.js';
 import type { ReserveMemory, UnreadResponses } from './unread-responses.js';

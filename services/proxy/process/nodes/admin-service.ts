@@ -7,7 +7,7 @@ import { evaluateHealth, unknownNodeState, type ClusterView } from '#runtime/rpc
 import { forwardHashKeys } from '#runtime/rpc/admin/hash-keys.js';
 import { unaryError } from '#runtime/rpc/errors.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';
-import { RelevoError } from '#services/client/index.js';
+import { RelevoError } from '#library/index.js';
 import { adaptUnaryHandler, openCall, toGrpcError } from '../api/grpc/server.js';
 import type { NodeCluster } from './cluster.js';
 

@@ -25,7 +25,7 @@ import {
   LongMessage,
   type EncodedMessage,
 } from '#runtime/rpc/transport/encoded-message.js';
-import { RelevoError } from '#services/client/index.js';
+import { RelevoError } from '#library/index.js';
 import { AdjustedError, apiError } from '../api/errors.js';
 import type { ApiCall, Cluster } from '../api/handler.js';
 import { extractPairs } from '../api/range-stream.js';

@@ -11,7 +11,7 @@ import {
   type LeaseDescription,
 } from '#proto/generated/messages.js';
 import { NO_BYTES, RequestKind } from '#core/envelope/frames.js';
-import { RelevoError } from '#services/client/index.js';
+import { RelevoError } from '#library/index.js';
 import { withDecoding } from '../api/dispatch.js';
 import { apiError } from '../api/errors.js';
 import type { Handlers, ServerStreamHandler, UnaryHandler } from '../api/handler.js';

@@ -19,7 +19,7 @@ import {
   RelevoError,
   type EncodedRequest,
   type Read,
-} from '#services/client/index.js';
+} from '#library/index.js';
 import { statusError } from '../api/errors.js';
 import type { ApiCall } from '../api/handler.js';
 import type { ReserveMemory } from '../api/unread-responses.js';

@@ -26,7 +26,7 @@ import {
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import { isHalted } from '#runtime/rpc/admin/cluster-health.js';
 import { UINT32_MAX } from '#runtime/rpc/transport/generated-codecs.js';
-import { transferLeadership } from '#services/client/index.js';
+import { transferLeadership } from '#library/index.js';
 import { withDecoding } from '../api/dispatch.js';
 import { apiError } from '../api/errors.js';
 import type { ApiCall } from '../api/handler.js';

@@ -8,7 +8,7 @@ import { decode, encode, type Int64 } from '#core/protobuf/index.js';
 import type { ChangeMemberResponse, Member, MemberDescription } from '#proto/generated/messages.js';
 import { normalizePeerUrls, listPeerUrls } from '#runtime/config/peer-urls.js';
 import { UINT32_MAX } from '#runtime/rpc/transport/generated-codecs.js';
-import { hasCode } from '#services/client/index.js';
+import { hasCode } from '#library/index.js';
 import { withDecoding } from '../api/dispatch.js';
 import { AdjustedError, apiError } from '../api/errors.js';
 import type { ApiCall } from '../api/handler.js';

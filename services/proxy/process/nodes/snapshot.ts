@@ -9,7 +9,7 @@ import { ETCD_CLUSTER_VERSION } from '#core/api/version.js';
 import { SNAPSHOT_TIMEOUT_MS_MAX } from '#core/envelope/timeouts.js';
 import { decodeViews, encode } from '#core/protobuf/index.js';
 import { SnapshotResponse } from '#proto/generated/messages.js';
-import { hasCode } from '#services/client/index.js';
+import { hasCode } from '#library/index.js';
 import { statusError } from '../api/errors.js';
 import type { ServerStreamHandler } from '../api/handler.js';
 import { isWholeResponse, createEnvelope, type Upstream } from '../api/upstream.js';

@@ -8,7 +8,7 @@ import type { Method } from '#core/api/methods.js';
 import { decodeViews } from '#core/protobuf/index.js';
 import type { Reply } from '#core/envelope/frames.js';
 import { MemberListRequest, type ResponseHeader } from '#proto/generated/messages.js';
-import { ONCE, RelevoError } from '#services/client/index.js';
+import { ONCE, RelevoError } from '#library/index.js';
 import { apiError } from '../api/errors.js';
 import type { ApiCall, Cluster } from '../api/handler.js';
 import { REQUEST_ID } from '../api/open-call.js';

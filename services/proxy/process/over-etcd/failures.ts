@@ -4,7 +4,7 @@
  */
 import { status, type ServiceError } from '@grpc/grpc-js';
 import { emptyReply, failure, Outcome, type Reply } from '#core/envelope/frames.js';
-import { RelevoError } from '#services/client/index.js';
+import { RelevoError } from '#library/index.js';
 import { statusError } from '../api/errors.js';
 import type { CallResult, Reason } from '../../over-etcd/exactly-once/types.js';
 

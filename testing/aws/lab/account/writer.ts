@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Relevo } from '#services/client/package/index.js';
+import { Relevo } from '#library/package/index.js';
 
 const PAUSE_MS = 500;
 

@@ -1,4 +1,4 @@
-import { RelevoError } from '#services/client/index.js';
+import { RelevoError } from '#library/index.js';
 import { toGrpcError } from './server.js';
 
 test.each(['stopping', 'closed'])(

@@ -14,7 +14,7 @@ import {
 } from '#core/api/methods.js';
 import { decode, encode } from '#core/protobuf/index.js';
 import { asBuffer, type EncodedMessage } from '#runtime/rpc/transport/encoded-message.js';
-import { RelevoError } from '#services/client/index.js';
+import { RelevoError } from '#library/index.js';
 import type { Failure } from '#services/proxy/api/machine.js';
 import type { Endpoint } from '../../api/dispatch.js';
 import { apiError, toApiFailure } from '../../api/errors.js';

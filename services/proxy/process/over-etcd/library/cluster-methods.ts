@@ -8,7 +8,7 @@ import type { NewResponse } from '#core/api/methods.js';
 import type { Member, MemberChange, TransferLeadershipRequest } from '#proto/generated/messages.js';
 import type { AdminServer } from '#proto/generated/relevo/v1/admin.js';
 import { unaryError } from '#runtime/rpc/errors.js';
-import { RelevoError, transferLeadership } from '#services/client/index.js';
+import { RelevoError, transferLeadership } from '#library/index.js';
 import { apiError } from '../../api/errors.js';
 import { adaptUnaryHandler } from '../../api/grpc/server.js';
 import type { ApiCall } from '../../api/handler.js';

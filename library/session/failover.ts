@@ -116,7 +116,7 @@ export class Failover {
   /** Bytes arrive from the peer, so all timeouts start again. */
   onReceiving(now: number): void {
     this.#dialer.advanceHandshake(now);
-    this.#pings.restart(now);
+    this.#pings.onProgress(now);
     this.#outgoing.quietSince = now;
   }
 

@@ -1,7 +1,9 @@
 /**
  * The failure detector of `ClientSession`. A host that vanishes closes no connection, and a call may take long even at
  * a healthy proxy. So after a short time without replies the client sends a ping, which a live peer answers at once.
- * All times are in milliseconds.
+ *
+ * On a slow line, the ping or its answer waits behind the client's own data. So the timeout counts only the time in
+ * which the link moves no bytes. All times are in milliseconds.
  */
 import { Stopwatch } from '#core/failure-detector/stopwatch.js';
 
@@ -21,10 +23,14 @@ const BACKOFF_RESET_TIMEOUTS = 4;
 export class Pings {
   #connectedAt = 0;
   #idleSince = 0;
-  /** The ping that awaits its answer, or null. */
-  #pendingPing: { readonly stopwatch: Stopwatch; readonly timeoutMs: number } | null = null;
+  /** The ping that awaits its answer, or null. `bytes` is the size of the requests that were in flight before it. */
+  #pendingPing: {
+    readonly stopwatch: Stopwatch;
+    readonly timeoutMs: number;
+    readonly bytes: number;
+  } | null = null;
   #isOverdue = false;
-  /** The longest time from a ping to the next answer, and when it was measured. */
+  /** The longest wait for an answer or for progress while a ping was pending, and when it was measured. */
   #peakRttMs = 0;
   #peakRttAt = 0;
   /**
@@ -49,15 +55,22 @@ export class Pings {
 
   /** Records that the peer has answered a ping or a call. */
   onReply(now: number): void {
-    const stopwatch = this.#pendingPing?.stopwatch;
-    stopwatch?.step(now);
-    // An overdue answer may end a stall. If it counted in full, each stall would triple the time to notice the next.
-    const rttMsMax = this.#isOverdue ? TIMEOUT_MS_MIN : Infinity;
-    if (stopwatch !== undefined) this.#recordRtt(Math.min(stopwatch.elapsedMs, rttMsMax), now);
+    this.#recordWait(now);
     const backoffResetAt =
       this.#connectedAt + BACKOFF_RESET_TIMEOUTS * TIMEOUT_MS_MIN * this.#backoffFactor;
     if (now >= backoffResetAt) this.#backoffFactor = 1;
     this.restart(now);
+  }
+
+  /**
+   * Records that the link has moved bytes, in either direction. The timeout of the pending ping starts again. The next
+   * ping is not postponed, because a proxy that is cut off from its nodes still reads.
+   */
+  onProgress(now: number): void {
+    if (this.#pendingPing === null) return;
+    this.#recordWait(now);
+    this.#isOverdue = false;
+    this.onPingSent(this.#pendingPing.bytes, now);
   }
 
   get isPending(): boolean {
@@ -80,7 +93,7 @@ export class Pings {
   onPingSent(bytes: number, now: number): void {
     const expectedMs = (TIMEOUT_MS_MIN + Math.floor(bytes / BYTES_PER_MS)) * this.#backoffFactor;
     const timeoutMs = Math.max(expectedMs, RTT_FACTOR * this.#decayedPeakRttMs(now));
-    this.#pendingPing = { stopwatch: new Stopwatch(now), timeoutMs };
+    this.#pendingPing = { stopwatch: new Stopwatch(now), timeoutMs, bytes };
   }
 
   /** Advances the stopwatch. If the ping has timed out, doubles the timeout for the next peer and returns true. */
@@ -92,6 +105,15 @@ export class Pings {
     this.#backoffFactor = Math.min(2 * this.#backoffFactor, TIMEOUT_MS_MAX / TIMEOUT_MS_MIN);
     this.#isOverdue = true;
     return true;
+  }
+
+  #recordWait(now: number): void {
+    if (this.#pendingPing === null) return;
+    const { stopwatch } = this.#pendingPing;
+    stopwatch.step(now);
+    // An overdue answer may end a stall. If it counted in full, each stall would triple the time to notice the next.
+    const rttMsMax = this.#isOverdue ? TIMEOUT_MS_MIN : Infinity;
+    this.#recordRtt(Math.min(stopwatch.elapsedMs, rttMsMax), now);
   }
 
   #recordRtt(rttMs: number, now: number): void {

@@ -50,6 +50,10 @@ export class DataApi {
     return endpoint !== undefined && !READ_METHODS.has(endpoint.method.name);
   }
 
+  isLogin(path: string): boolean {
+    return this.#endpointsByPath.get(path)?.method.name === 'Authenticate';
+  }
+
   /** Passes the request to the gateway. Returns false if the dashboard offers no method at this path. */
   answer(path: string, request: IncomingMessage, response: ServerResponse): boolean {
     const endpoint = this.#endpointsByPath.get(path);

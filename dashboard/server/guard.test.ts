@@ -55,38 +55,27 @@ describe('who may ask', () => {
 });
 
 describe('who may look', () => {
-  test.each([here(), forAll()])('with a token, only a viewer who sends it (%#)', (guard) => {
-    expect(guard.checkRead(asked({}))?.status).toBe(401);
-    expect(guard.checkRead(asked({ 'x-dashboard-token': 'secreT' }))?.status).toBe(401);
-    expect(guard.checkRead(asked({ 'x-dashboard-token': 'secret' }))).toBeNull();
-    expect(guard.checkRead(asked({ authorization: 'Bearer secret' }))).toBeNull();
+  test.each([here(), forAll()])('with a set token, only a viewer who sends it (%#)', (guard) => {
+    expect(guard.checkPicture(asked({}))?.status).toBe(401);
+    expect(guard.checkToken(asked({ 'x-dashboard-token': 'secreT' }))?.status).toBe(401);
+    expect(guard.checkToken(asked({ 'x-dashboard-token': 'secret' }))).toBeNull();
+    expect(guard.checkToken(asked({ authorization: 'Bearer secret' }))).toBeNull();
   });
 
-  test.each(['LOCALHOST', '127.0.0.1:8080', '[::1]:8080'])('without a token, %s', (host) => {
-    expect(here({ token: null }).checkRead(asked({ host }))).toBeNull();
+  test('a browser on this machine gets the picture, but needs the made token for the rest', () => {
+    const guard = here({ token: null });
+    expect(guard.checkPicture(asked({}))).toBeNull();
+    expect(guard.checkToken(asked({}))?.text).toMatch(/terminal, or set DASHBOARD_TOKEN/);
+    expect(guard.checkToken(asked({ 'x-dashboard-token': guard.token }))).toBeNull();
+    expect(here({ token: null }).token).not.toBe(guard.token);
   });
 
   test.each([
-    ['another name', asked({ host: 'relevo.example' })],
-    ['a forwarded address', asked({ 'x-forwarded-for': '127.0.0.1' })],
-    ['nginx from 1.29.7 on', asked({ connection: undefined })],
-    ['an older nginx with HTTP/1.1', asked({ connection: 'close' })],
-    ['the HTTP version of nginx', Object.assign(asked({}), { httpVersion: '1.0' })],
-  ])('without a token, nobody behind a reverse proxy: %s', (_what, request) => {
-    const denial = here({ token: null }).checkRead(request);
-    expect(denial?.status).toBe(403);
-    expect(denial?.text).toContain('reverse proxy');
-  });
-
-  test('curl, which sends no header Connection, learns that a script needs the token', () => {
-    const denial = here({ token: null }).checkRead(asked({ connection: undefined }));
-    expect(denial?.text).toMatch(/for a script.*set DASHBOARD_TOKEN/);
-  });
-
-  test('nobody elsewhere, if there is no token', () => {
-    const denial = forAll({ token: null }).checkRead(asked({}));
-    expect(denial?.status).toBe(403);
-    expect(denial?.text).toContain('DASHBOARD_TOKEN');
+    ['other machines can connect', forAll({ token: null })],
+    ['the proxy has TLS', new Guard({ ...CONFIG, token: null }, '127.0.0.1', true)],
+  ])('the picture needs the made token too if %s', (_what, guard) => {
+    expect(guard.checkPicture(asked({}))?.status).toBe(401);
+    expect(guard.checkPicture(asked({ 'x-dashboard-token': guard.token }))).toBeNull();
   });
 });
 
@@ -116,13 +105,9 @@ describe('who may act', () => {
   test('nobody, where control is off', () => {
     expect(here({ control: false }).checkWrite(asked(token))?.status).toBe(403);
   });
-});
 
-test('with TLS, this machine needs the token too', () => {
-  const withoutToken = new Guard({ ...CONFIG, token: null }, '127.0.0.1', true);
-  expect(withoutToken.checkRead(asked({}))?.status).toBe(403);
-
-  const guard = new Guard(CONFIG, '127.0.0.1', true);
-  expect(guard.checkRead(asked({}))?.status).toBe(401);
-  expect(guard.checkRead(asked({ 'x-dashboard-token': 'secret' }))).toBeNull();
+  test('nobody with a made token', () => {
+    const guard = here({ token: null });
+    expect(guard.checkWrite(asked({ 'x-dashboard-token': guard.token }))?.status).toBe(403);
+  });
 });

@@ -1,15 +1,19 @@
 /**
  * Decides which HTTP requests the dashboard's server allows. Another web site could send requests from the browser of
  * an authorised user (cross-site request forgery). So the guard checks the host name and the origin of a request,
- * and the API also needs a token that no other site knows. A proxy without a token allows only reads from its own
- * machine. Each check returns null if the request is allowed.
+ * and the API also needs a token that no other site knows. Each check returns null if the request is allowed.
+ *
+ * Nothing in a request shows that its viewer is local: a reverse proxy or a relay on this machine connects from
+ * loopback, and can send any header. So keys, values and files always need the token.
  */
-import { timingSafeEqual } from 'node:crypto';
+import { randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import type { DashboardConfig } from '#runtime/config/index.js';
 import { hostOf } from '#runtime/text/addresses.js';
 import { isLoopback } from '#runtime/tls/index.js';
+
+const TOKEN_BYTES = 18;
 
 export interface Denial {
   readonly status: 401 | 403 | 421;
@@ -20,14 +24,19 @@ export class Guard {
   readonly #config: DashboardConfig;
   /** Whether only this machine can reach the dashboard. */
   readonly #isLoopback: boolean;
-
-  /** With TLS, even local readers need the token. Otherwise they could bypass the check of client certificates. */
-  readonly #hasTls: boolean;
+  /** DASHBOARD_TOKEN, or else a random token that lasts until the process ends. */
+  readonly token: string;
+  /**
+   * Whether a viewer without the token may see the picture of the cluster (status/picture.ts). With TLS nobody may,
+   * because that would bypass the check of client certificates.
+   */
+  readonly isPictureOpen: boolean;
 
   constructor(config: DashboardConfig, host: string, hasTls = false) {
-    this.#hasTls = hasTls;
     this.#config = config;
     this.#isLoopback = isLoopback(host);
+    this.token = config.token ?? randomBytes(TOKEN_BYTES).toString('base64url');
+    this.isPictureOpen = config.token === null && this.#isLoopback && !hasTls;
   }
 
   /** Checks the host name and the origin. Every request to the API must pass this. */
@@ -48,18 +57,12 @@ export class Guard {
     return null;
   }
 
-  /** Whether even a viewer on this machine needs the token to read. */
-  get readsNeedToken(): boolean {
-    return this.#config.token !== null || !this.#isLoopback || this.#hasTls;
-  }
-
-  checkRead(request: IncomingMessage): Denial | null {
-    if (!this.readsNeedToken && looksLocal(request)) return null;
-    return this.#checkToken(request);
+  checkPicture(request: IncomingMessage): Denial | null {
+    return this.isPictureOpen ? null : this.checkToken(request);
   }
 
   checkWrite(request: IncomingMessage): Denial | null {
-    if (!this.#config.control) {
+    if (!this.#config.control || this.#config.token === null) {
       return {
         status: 403,
         text: 'this dashboard is read-only; to allow changes, start the proxy with CONTROL=true and DASHBOARD_TOKEN',
@@ -68,22 +71,18 @@ export class Guard {
     const { 'sec-fetch-site': site, origin } = request.headers;
     // `checkOrigin` allows navigations from other sites. Such a request must not change anything.
     if (origin === undefined && site !== undefined && site !== 'same-origin') return CROSS_SITE;
-    return this.#checkToken(request);
+    return this.checkToken(request);
   }
 
-  #checkToken({ headers }: IncomingMessage): Denial | null {
-    const { token } = this.#config;
-    if (token === null) {
-      const text =
-        'the dashboard needs a token for a script, behind a reverse proxy, with TLS, or if other machines can reach it; set DASHBOARD_TOKEN';
-      return { status: 403, text };
-    }
+  checkToken({ headers }: IncomingMessage): Denial | null {
     const headerValue =
       headers['x-dashboard-token'] ?? /^Bearer (.+)$/.exec(headers.authorization ?? '')?.[1];
-    if (matchesToken(String(headerValue ?? ''), token)) return null;
-    const text =
-      'the token is missing or wrong; open the complete address of the dashboard, or add #token= and the value of DASHBOARD_TOKEN';
-    return { status: 401, text };
+    if (matchesToken(String(headerValue ?? ''), this.token)) return null;
+    const advice =
+      this.#config.token === null
+        ? 'open the address that the proxy has printed at its terminal, or set DASHBOARD_TOKEN and restart the proxy'
+        : 'open the complete address of the dashboard, or add #token= and the value of DASHBOARD_TOKEN';
+    return { status: 401, text: `the token is missing or wrong; ${advice}` };
   }
 
   #checkCrossSite({ headers }: IncomingMessage): Denial | null {
@@ -113,20 +112,6 @@ const CROSS_SITE: Denial = {
     'the request comes from another web page, or a reverse proxy has changed its header Host; ' +
     'nginx needs the line: proxy_set_header Host $http_host;',
 };
-
-const FORWARDING_HEADERS = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host', 'x-real-ip'];
-
-/**
- * Whether the request has a local name, and no sign of a reverse proxy. The address of the connection does not tell,
- * because a reverse proxy on this machine connects from loopback. By default, nginx even sends a local name and adds no
- * header. But each browser uses HTTP/1.1 with `Connection: keep-alive`, and no proxy may pass that header on (RFC 9110,
- * section 7.6.1). So a remote caller cannot forge it. A relay of plain TCP still looks local, as an SSH tunnel must.
- */
-function looksLocal({ headers, httpVersion }: IncomingMessage): boolean {
-  const isBrowser = httpVersion !== '1.0' && headers.connection?.toLowerCase() === 'keep-alive';
-  const isForwarded = !isBrowser || FORWARDING_HEADERS.some((name) => name in headers);
-  return !isForwarded && isLoopback(hostOf(headers.host ?? '').toLowerCase());
-}
 
 /** Compares in constant time, to prevent timing attacks. */
 function matchesToken(presented: string, token: string): boolean {

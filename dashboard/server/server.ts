@@ -11,6 +11,8 @@
  *   POST /api/action             carries out an action, given as JSON
  *   POST /api/traffic/ROUND      sends one round of the steady traffic, and counts its answers
  *   POST /api/v3/…               a part of etcd's JSON gateway, with the rights of the viewer
+ *
+ * Without the token, `state` and `past` have at most the picture of the cluster (status/picture.ts).
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { phrase, type ClusterEvent } from '#core/events/phrase.js';
@@ -25,6 +27,7 @@ import { DashboardLogin } from './login.js';
 import { NodeRequests } from './node-requests.js';
 import { readBuiltDashboard } from './static-files.js';
 import { ClusterWatch, type ClusterAccess } from './status/cluster-watch.js';
+import { EVERYTHING, PICTURE, type Disclosure } from './status/picture.js';
 import { PollingLogins } from './status/polling-logins.js';
 import { StatusUpdates } from './status/status-updates.js';
 import { Supervisor, type ProcessListener } from './supervisor.js';
@@ -57,8 +60,8 @@ interface Exchange {
 
 /** The rules and the handler of `/api/NAME/ID/PATH`. */
 interface Route {
-  /** A read is a GET, and a write is a POST. guard.ts has a check for each. */
-  readonly access: 'read' | 'write';
+  /** A write is a POST, and the others are a GET. Only a `picture` may be open without the token. */
+  readonly access: 'picture' | 'read' | 'write';
   /** Such a request counts towards `NODE_REQUESTS_MAX`, and is refused if the backend is etcd. */
   readonly callsNodes: boolean;
   readonly answer: (exchange: Exchange, id: string, path: readonly string[]) => void;
@@ -74,8 +77,10 @@ const UNKNOWN_ROUTE: Route = {
 interface PublicAbout {
   readonly control: boolean;
   readonly seesCluster: boolean;
-  /** Why this viewer may not read: the proxy has no DASHBOARD_TOKEN, or the request lacks it. */
+  /** The viewer lacks the token, which is the one that the proxy has made (`not-set`), or DASHBOARD_TOKEN. */
   readonly tokenProblem: 'not-set' | 'not-given' | undefined;
+  /** Whether the picture of the cluster needs no token. It may still need a login. */
+  readonly isPictureOpen: boolean;
   readonly overEtcd: true | undefined;
 }
 
@@ -102,15 +107,18 @@ export class DashboardServer implements Dashboard {
         answer: (exchange) => sendJson(exchange.response, JSON.stringify(this.#about(exchange))),
       },
       state: {
-        access: 'read',
+        access: 'picture',
         callsNodes: false,
-        answer: ({ response, url }) =>
-          this.#updates.after(url.searchParams.get('after') ?? '').send(response),
+        answer: ({ request, response, url }) =>
+          this.#updates
+            .after(url.searchParams.get('after') ?? '', this.#disclosureFor(request))
+            .send(response),
       },
       past: {
-        access: 'read',
+        access: 'picture',
         callsNodes: false,
-        answer: ({ response }) => this.#updates.past.send(response),
+        answer: ({ request, response }) =>
+          this.#updates.past(this.#disclosureFor(request)).send(response),
       },
       keys: {
         access: 'read',
@@ -169,9 +177,8 @@ export class DashboardServer implements Dashboard {
     this.#nodeRequests = new NodeRequests(this.#options, this.#login, this.#watch);
   }
 
-  /** Whether a viewer needs DASHBOARD_TOKEN even to read. */
-  get readsNeedToken(): boolean {
-    return this.#guard.readsNeedToken;
+  get madeToken(): string | null {
+    return this.#options.config.dashboard.token === null ? this.#guard.token : null;
   }
 
   close(): void {
@@ -226,7 +233,13 @@ export class DashboardServer implements Dashboard {
 
     const isWrite = route.access === 'write' || this.#dataApi.isWrite(pathname);
     if (isWrite) return this.#guard.checkWrite(request);
-    return this.#guard.checkRead(request);
+    // In a cluster with users, the picture needs a login.
+    const isForPicture = route.access === 'picture' || this.#dataApi.isLogin(pathname);
+    return isForPicture ? this.#guard.checkPicture(request) : this.#guard.checkToken(request);
+  }
+
+  #disclosureFor(request: IncomingMessage): Disclosure {
+    return this.#guard.checkToken(request) === null ? EVERYTHING : PICTURE;
   }
 
   async #answerAfterLogin(exchange: Exchange): Promise<void> {
@@ -318,22 +331,22 @@ export class DashboardServer implements Dashboard {
 
   #publicAbout({ request }: Exchange): PublicAbout {
     const { control, token } = this.#options.config.dashboard;
-    const isRefused = this.#guard.checkRead(request) !== null;
+    const isRefused = this.#guard.checkToken(request) !== null;
     const tokenProblem = token === null ? 'not-set' : 'not-given';
     return {
       control,
       seesCluster: false,
       tokenProblem: isRefused ? tokenProblem : undefined,
+      isPictureOpen: this.#guard.isPictureOpen,
       overEtcd: this.#isOverEtcd ? true : undefined,
     };
   }
 
   #about(exchange: Exchange) {
     const { config, supervisor, nodes, nameOf } = this.#options;
-    const publicAbout = this.#publicAbout(exchange);
     return {
-      ...publicAbout,
-      seesCluster: publicAbout.tokenProblem === undefined,
+      ...this.#publicAbout(exchange),
+      seesCluster: this.#guard.checkPicture(exchange.request) === null,
       cluster: config.clusterName,
       proxy: config.name,
       processes: config.dashboard.control && supervisor !== null,

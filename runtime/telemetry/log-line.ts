@@ -13,6 +13,8 @@ export interface LogFields {
   readonly error?: unknown;
   /** Fields that can have a key. They replace the others in a log that shows keys, and are dropped elsewhere. */
   readonly withKeys?: Readonly<Record<string, unknown>>;
+  /** Fields that can have a secret. They replace the others at a terminal, and are dropped elsewhere. */
+  readonly atTerminal?: Readonly<Record<string, unknown>>;
   readonly [name: string]: unknown;
 }
 

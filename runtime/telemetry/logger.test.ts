@@ -250,3 +250,11 @@ test.each([
   expect(screen.text).toContain(hasKey ? 'put city → ada' : 'put → ada');
   expect(screen.text.includes('city')).toBe(hasKey);
 });
+
+test.each([true, false])('a secret appears only at a terminal: %s', (isTerminal) => {
+  const options = { level: 'debug', isLocal: true, format: 'json' } as const;
+  const { logger, screen } = start(options, new Screen(isTerminal));
+  logger.log('info', 'listening', { message: 'listens', atTerminal: { message: 'hunter2' } });
+  expect(screen.text).toContain('listening');
+  expect(screen.text.includes('hunter2')).toBe(isTerminal);
+});

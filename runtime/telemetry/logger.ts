@@ -71,6 +71,7 @@ export class Logger {
   readonly #name: string;
   readonly #threshold: number;
   readonly #showsKeys: boolean;
+  readonly #isTerminal: boolean;
   readonly #now: () => Date;
   readonly #winston: winston.Logger;
   readonly #stream: Writable;
@@ -92,6 +93,7 @@ export class Logger {
     this.#name = options.name;
     this.#threshold = LEVELS[options.level];
     this.#showsKeys = isTerminal || options.isLocal === true || options.level === 'debug';
+    this.#isTerminal = isTerminal;
     this.#now = options.now ?? (() => new Date());
     // If the reader of the output is gone, or its disk is full, the process must still serve.
     if (stream.listenerCount('error') === 0)
@@ -107,10 +109,14 @@ export class Logger {
   }
 
   /** Writes a line if `level` is enabled, but only counts a line that is too frequent. */
-  readonly log: Log = (level, event, { withKeys, ...fields }) => {
+  readonly log: Log = (level, event, { withKeys, atTerminal, ...fields }) => {
     if (LEVELS[level] > this.#threshold) return;
-    if (isTraffic(fields) || this.#isWithinLimits(level, event, fields))
-      this.#write(level, event, this.#showsKeys ? { ...fields, ...withKeys } : fields);
+    if (!isTraffic(fields) && !this.#isWithinLimits(level, event, fields)) return;
+    this.#write(level, event, {
+      ...fields,
+      ...(this.#showsKeys && withKeys),
+      ...(this.#isTerminal && atTerminal),
+    });
   };
 
   /** Writes the counts that are not reported yet. */

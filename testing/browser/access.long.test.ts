@@ -57,7 +57,7 @@ needsChromium('the dashboard', () => {
         await page.getByLabel('Token').fill(token);
         await watched.press('open the dashboard');
       };
-      await page.getByText('it has no token yet').waitFor();
+      await page.getByText('If the proxy has no terminal').waitFor();
       expect(await watched.overflows()).toEqual([]);
 
       await restartWith(FIRST);
@@ -76,8 +76,8 @@ needsChromium('the dashboard', () => {
       expect(page.url()).toBe(address);
 
       const log = readFileSync(proxy.settings.logFile, 'utf8');
-      expect(log).toMatch(/locked: set DASHBOARD_TOKEN.*asks for the value of DASHBOARD_TOKEN/s);
-      for (const token of [FIRST, SECOND]) expect(log).not.toContain(token);
+      expect(log).toMatch(/set DASHBOARD_TOKEN.*asks for the value of DASHBOARD_TOKEN/s);
+      for (const token of [FIRST, SECOND, '#token']) expect(log).not.toContain(token);
       await watched.end(FAILED_REQUEST);
     });
 
@@ -137,14 +137,26 @@ needsChromium('the dashboard', () => {
       await watched.end(/Failed to load resource|Refused to apply style/);
     });
 
-    test('without a token, the page says that a reverse proxy needs one', async () => {
-      const { origin } = await startNginx(await ownCluster(OPTIONS), WRONG_LOCATIONS);
+    test('without a token, the page has the picture, also for root, and says how to see more', async () => {
+      const site = await ownCluster(OPTIONS);
+      const { origin } = await startNginx(site);
+      const direct = await site.connect();
+      await direct.put(KEY, VALUE);
       const watched = await open(`${origin}/relevo/`, BROWSER_OPTIONS);
-      const advice = watched.page.getByText('It needs one behind a reverse proxy');
-      await advice.waitFor();
-      await watched.page.goto(`${origin}/bare/`);
-      await advice.waitFor();
-      expect(await watched.page.getByLabel('Token').count()).toBe(0);
+      const { page } = watched;
+      await page.getByText('1 of 1 healthy').waitFor();
+      expect(await watched.violations()).toEqual([]);
+      expect(await page.content()).not.toContain('private');
+      await watched.press('enter the token');
+      await page.getByText('has printed at its terminal').waitFor();
+
+      await direct.auth.enable(ROOT.password);
+      await page.getByLabel('User', { exact: true }).fill(ROOT.name);
+      await page.getByLabel('Password').fill(ROOT.password);
+      await watched.press('log in');
+      await watched.press('Cluster');
+      await page.getByText('1 of 1 healthy').waitFor();
+      expect(await page.content()).not.toContain('private');
       await watched.end(FAILED_REQUEST);
     });
   });

@@ -4,6 +4,7 @@ import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.
 import type { RouterView } from '#services/proxy/types.js';
 import { CLUSTER, VIEW } from '../testing/empty-cluster.js';
 import { ClusterWatch } from './cluster-watch.js';
+import { EVERYTHING, PICTURE } from './picture.js';
 import { StatusUpdates } from './status-updates.js';
 
 const MINUTE_MS = 60_000;
@@ -42,7 +43,8 @@ afterEach(() => {
   jest.useRealTimers();
 });
 
-const poll = (cursor = '') => JSON.parse(updates.after(cursor).plain.toString()) as Update;
+const poll = (cursor = '') =>
+  JSON.parse(updates.after(cursor, EVERYTHING).plain.toString()) as Update;
 
 /** Polls every five seconds, and returns the answers. */
 function pollFor(ms: number): Update[] {
@@ -77,7 +79,7 @@ test('a slow viewer gets only the newest status, and each line once', () => {
 
 test('viewers with the same cursor share an answer', () => {
   const { cursor } = poll();
-  expect(updates.after(cursor)).toBe(updates.after(cursor));
+  expect(updates.after(cursor, EVERYTHING)).toBe(updates.after(cursor, EVERYTHING));
 });
 
 test('an election between two polls keeps its detail', () => {
@@ -105,7 +107,8 @@ test('neither a long outage nor many elections pile up statuses', () => {
 });
 
 test('the next page gets what one page saw: ten minutes of it at most', () => {
-  const seen = () => JSON.parse(updates.past.plain.toString()) as readonly ClusterStatus[];
+  const seen = () =>
+    JSON.parse(updates.past(EVERYTHING).plain.toString()) as readonly ClusterStatus[];
   expect(seen()).toEqual([]);
   pollFor(MINUTE_MS);
   expect(seen()).toHaveLength(30);
@@ -113,4 +116,27 @@ test('the next page gets what one page saw: ten minutes of it at most', () => {
   const [oldest, newest] = [seen()[0]?.atMs ?? 0, seen().at(-1)?.atMs ?? 0];
   expect(newest - oldest).toBeGreaterThan(9 * MINUTE_MS);
   expect(newest - oldest).toBeLessThan(11 * MINUTE_MS);
+});
+
+test('a viewer of the picture shares no answer, election or past with one who has the token', () => {
+  const { cursor } = poll();
+  updates.after('', PICTURE);
+  const broken = phrase('verbatim', { text: 'hunter2' });
+  const status = watch.status();
+  jest.spyOn(watch, 'status').mockReturnValue({ ...status, broken });
+  watch.addEvent(1, 'failed', broken);
+  view = { ...VIEW, leader: 0 };
+  jest.advanceTimersByTime(100);
+
+  const [full, picture] = [EVERYTHING, PICTURE].map((disclosure) => {
+    const answer = JSON.parse(updates.after(cursor, disclosure).plain.toString()) as Update;
+    const parts = [
+      answer.status,
+      answer.election,
+      answer.feed,
+      updates.past(disclosure).plain.toString(),
+    ];
+    return parts.map((part) => JSON.stringify(part).includes('hunter2'));
+  });
+  expect([full, picture]).toEqual([Array(4).fill(true), Array(4).fill(false)]);
 });

@@ -9,6 +9,7 @@ import { randomBytes } from 'node:crypto';
 import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
 import { CompressibleBody } from '../compressible-body.js';
 import type { ClusterWatch } from './cluster-watch.js';
+import { PICTURE, type Disclosure } from './picture.js';
 import { StatusHistory, withShortLogs } from './status-history.js';
 
 const TICK_MS = 20;
@@ -25,12 +26,17 @@ const ELECTION_STATUSES_MAX = 32;
 const LINGER_MS = 15_000;
 const CURSOR_PATTERN = /^(\w+)\.(\d{1,15})\.(\d{1,15})$/;
 
+/** What the viewers with the same disclosure share. */
+class Audience {
+  readonly history = new StatusHistory();
+  readonly answersByCursor = new Map<string, CompressibleBody>();
+}
+
 export class StatusUpdates {
   readonly #watch: ClusterWatch;
   /** Identifies this run of the proxy. A cursor from another run is not valid here. */
   readonly #instanceId = randomBytes(4).toString('hex');
-  readonly #history = new StatusHistory();
-  readonly #answersByCursor = new Map<string, CompressibleBody>();
+  readonly #audiences = new Map<Disclosure, Audience>();
   readonly #electionStatuses: ClusterStatus[] = [];
   /** How many statuses of elections were recorded in total. */
   #electionStatusCount = 0;
@@ -44,22 +50,24 @@ export class StatusUpdates {
   }
 
   /** The earlier statuses as a JSON array. */
-  get past(): CompressibleBody {
-    return this.#history.json;
+  past(disclosure: Disclosure): CompressibleBody {
+    return this.#audience(disclosure).history.json;
   }
 
   /** Returns an answer as JSON. Without a valid cursor, it has all lines that are kept, and only the newest status. */
-  after(cursor: string): CompressibleBody {
+  after(cursor: string, disclosure: Disclosure): CompressibleBody {
     this.#requestedAt = performance.now();
     this.#watch.start();
     this.#timer ??= setInterval(() => this.#tick(), TICK_MS).unref();
 
+    const { answersByCursor } = this.#audience(disclosure);
     const [, instanceId, lines, statuses] = CURSOR_PATTERN.exec(cursor) ?? [];
-    if (instanceId !== this.#instanceId) return this.#encode(0, this.#electionStatusCount);
+    if (instanceId !== this.#instanceId)
+      return this.#encode(0, this.#electionStatusCount, disclosure);
 
     const answer =
-      this.#answersByCursor.get(cursor) ?? this.#encode(Number(lines), Number(statuses));
-    this.#answersByCursor.set(cursor, answer);
+      answersByCursor.get(cursor) ?? this.#encode(Number(lines), Number(statuses), disclosure);
+    answersByCursor.set(cursor, answer);
     return answer;
   }
 
@@ -67,17 +75,25 @@ export class StatusUpdates {
   stop(): void {
     clearInterval(this.#timer);
     this.#timer = undefined;
-    this.#answersByCursor.clear();
+    for (const { answersByCursor } of this.#audiences.values()) answersByCursor.clear();
     this.#watch.stop();
+  }
+
+  #audience(disclosure: Disclosure): Audience {
+    const audience = this.#audiences.get(disclosure) ?? new Audience();
+    this.#audiences.set(disclosure, audience);
+    return audience;
   }
 
   #tick(): void {
     const now = performance.now();
     this.#ticks += 1;
-    if (this.#ticks % TICKS_PER_ROUND === 0) this.#answersByCursor.clear();
+    for (const [disclosure, { answersByCursor, history }] of this.#audiences) {
+      if (this.#ticks % TICKS_PER_ROUND === 0) answersByCursor.clear();
+      history.record(() => disclosure.status(this.#watch.status()), now);
+    }
 
     this.#recordElection();
-    this.#history.record(() => this.#watch.status(), now);
     if (now - this.#requestedAt > LINGER_MS) this.stop();
   }
 
@@ -96,15 +112,17 @@ export class StatusUpdates {
     if (this.#electionStatuses.length > ELECTION_STATUSES_MAX) this.#electionStatuses.shift();
   }
 
-  #encode(seenLines: number, seenStatuses: number): CompressibleBody {
+  #encode(seenLines: number, seenStatuses: number, disclosure: Disclosure): CompressibleBody {
     const status = this.#watch.status();
     const { lineCount } = this.#watch;
     const feed = this.#watch.feedSince(seenLines);
     const unseenStatuses = this.#electionStatusCount - seenStatuses;
+    const election = unseenStatuses > 0 ? this.#electionStatuses.slice(-unseenStatuses) : [];
     const answer = {
-      status,
-      election: unseenStatuses > 0 ? this.#electionStatuses.slice(-unseenStatuses) : [],
-      feed,
+      status: disclosure.status(status),
+      election: election.map(disclosure.status),
+      feed: feed.map(disclosure.line),
+      isPicture: disclosure === PICTURE,
       from: lineCount - feed.length,
       cursor: `${this.#instanceId}.${lineCount}.${this.#electionStatusCount}`,
     };

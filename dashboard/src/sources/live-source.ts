@@ -19,9 +19,11 @@ import { StatusPoller } from './status-poller.js';
 interface About {
   /** Whether the proxy allows changes (its setting CONTROL). */
   readonly control: boolean;
-  /** Why the viewer may read nothing: the proxy has no DASHBOARD_TOKEN, or the viewer has not given the right one. */
+  /** The viewer lacks the token, which is the one that the proxy has made (`not-set`), or DASHBOARD_TOKEN. */
   readonly tokenProblem?: 'not-set' | 'not-given';
-  /** False without the token, or without the role root. A user without that role may use only the data browser. */
+  /** Whether the picture of the cluster, which has no keys or values, needs no token. */
+  readonly isPictureOpen: boolean;
+  /** False if the viewer lacks a token that the picture needs, or the role root. */
   readonly seesCluster: boolean;
   readonly cluster?: string;
   readonly proxy?: string;
@@ -54,7 +56,8 @@ export class LiveSource implements Source {
 
   /** Follows the cluster, if the viewer may see it. */
   subscribe(events: SourceEvents): void {
-    if (this.about.seesCluster) this.#poller = new StatusPoller(this.api, events);
+    const { seesCluster, tokenProblem } = this.about;
+    if (seesCluster) this.#poller = new StatusPoller(this.api, events, tokenProblem === undefined);
   }
 
   get readOnlyReason(): string | null {

@@ -13,6 +13,7 @@ function open(delayMs: number) {
     delayMs,
     startedAt: performance.now(),
     cursor: 'first.0.0',
+    isPicture: false,
     election: [] as object[],
     feed: [] as object[],
   };
@@ -22,7 +23,8 @@ function open(delayMs: number) {
     polls.push(url);
     const status = { atMs: performance.now() - proxy.startedAt };
     const [election, feed] = [proxy.election.splice(0), proxy.feed.splice(0)];
-    return answerAfter(proxy.delayMs, { status, election, feed, cursor: proxy.cursor }, signal);
+    const { cursor, isPicture } = proxy;
+    return answerAfter(proxy.delayMs, { status, election, feed, cursor, isPicture }, signal);
   });
 
   const page = {
@@ -30,6 +32,7 @@ function open(delayMs: number) {
     lines: [] as number[],
     past: [] as Frame[],
     ageMs: null as number | null,
+    hasAccess: true,
   };
   const events: Partial<SourceEvents> = {
     frame: ({ status }) => page.frames.push(status.atMs),
@@ -37,12 +40,13 @@ function open(delayMs: number) {
     past: (frames) => page.past.push(...frames),
     silence: (ms) => (page.ageMs = ms),
     error: () => undefined,
+    accessEnded: () => (page.hasAccess = false),
   };
   return {
     proxy,
     polls,
     page,
-    poller: new StatusPoller(new ProxyApi(null), events as SourceEvents),
+    poller: new StatusPoller(new ProxyApi(null), events as SourceEvents, true),
   };
 }
 
@@ -52,6 +56,15 @@ test('the present shows before the past has loaded', async () => {
   expect(page).toMatchObject({ frames: [0, 250, 500], past: [] });
   await run(10_000);
   expect(page.past).toHaveLength(1);
+});
+
+test('the page learns that a restarted proxy has made another token', async () => {
+  const { page, proxy } = open(10);
+  await run(600);
+  expect(page.hasAccess).toBe(true);
+  proxy.isPicture = true;
+  await run(600);
+  expect(page.hasAccess).toBe(false);
 });
 
 test('a slow viewer skips statuses, and does not fall behind', async () => {

@@ -14,6 +14,8 @@ interface StatusUpdate {
   readonly election: readonly ClusterStatus[];
   readonly feed: readonly FeedLine[];
   readonly cursor: string;
+  /** True if the request lacked the token, so that the answer has no keys or values. */
+  readonly isPicture: boolean;
 }
 
 /** The least time from one request to the next. */
@@ -28,6 +30,8 @@ const WATCHDOG_INTERVAL_MS = 500;
 export class StatusPoller {
   readonly #api: ProxyApi;
   readonly #listener: SourceEvents;
+  /** Whether the proxy accepted the viewer's token when the polls began. */
+  readonly #hadToken: boolean;
   readonly #abort = new AbortController();
   readonly #watchdog = setInterval(() => this.#reportIfOld(), WATCHDOG_INTERVAL_MS);
   /** When the newest status was requested. Its age counts from then, because it also ages on a slow line. */
@@ -39,7 +43,8 @@ export class StatusPoller {
   /** The time of the last status before the proxy restarted. Feed lines (events) up to then are already shown. */
   #shownUntilMs = -Infinity;
 
-  constructor(api: ProxyApi, listener: SourceEvents) {
+  constructor(api: ProxyApi, listener: SourceEvents, hadToken: boolean) {
+    this.#hadToken = hadToken;
     this.#api = api;
     this.#listener = listener;
     void this.#pollUntilClosed();
@@ -58,6 +63,8 @@ export class StatusPoller {
       try {
         const update = await this.#request();
         signal.throwIfAborted();
+        // A token that the proxy has made ends with its restart.
+        if (update.isPicture && this.#hadToken) this.#listener.accessEnded();
         if (this.#cursor === '') void this.#loadPast();
         batch(() => this.#receive(update, startedAt));
       } catch (error) {

@@ -25,6 +25,7 @@ import {
   isDisconnected,
   isOverEtcd,
   isTrafficOn,
+  lacksToken,
   sourceKind,
   lesson,
   playback,
@@ -216,6 +217,10 @@ export async function forkLive(): Promise<void> {
   const live = source.value;
   const current = frame.value;
   if (!(live instanceof LiveSource) || current === null || isOverEtcd.value) return;
+  if (lacksToken.value) {
+    view.value = 'data';
+    return;
+  }
   showToast(t('reading the files of every node …'));
   const files = await live.readNodesForFork(current.status).catch((error: unknown) => {
     showToast(`cannot read the files: ${errorMessage(error)}`);

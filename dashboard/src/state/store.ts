@@ -156,7 +156,12 @@ export const controlsNodes = computed(() => {
   return !(current instanceof LiveSource) || current.about.processes === true;
 });
 
-/** This is false if the token is missing, or if the cluster has users and the viewer is not root. */
+/** Whether the running cluster is open without its token. The viewer then gets no keys, values or files. */
+export const lacksToken = computed(
+  () => source.value instanceof LiveSource && source.value.about.tokenProblem !== undefined,
+);
+
+/** False if the picture needs a token that is missing, or if the cluster has users and the viewer is not root. */
 export const seesCluster = computed(
   () => !(source.value instanceof LiveSource) || source.value.about.seesCluster,
 );

@@ -332,11 +332,24 @@ export const DATA_TEXTS = {
     'Le proxy n’accepte pas ce jeton.',
   ],
   'open the dashboard': ['abrir el panel', 'ouvrir le tableau de bord'],
-  'The proxy is running, but it has no token yet. It needs one behind a reverse proxy, with TLS, or if other machines can reach it.':
+  'Keys, values and files are hidden without the token.': [
+    'Sin el código de acceso, las claves, los valores y los archivos están ocultos.',
+    'Sans le jeton, les clés, les valeurs et les fichiers sont masqués.',
+  ],
+  'enter the token': ['escribir el código', 'saisir le jeton'],
+  'Without the token, root can see the cluster, but not its keys.': [
+    'Sin el código de acceso, root puede ver el clúster, pero no sus claves.',
+    'Sans le jeton, root peut voir le cluster, mais pas ses clés.',
+  ],
+  'Paste the address with #token= that the proxy has printed at its terminal. The token changes with each start.':
     [
-      'El proxy funciona, pero aún no tiene código. Lo necesita si está detrás de un proxy inverso, si usa TLS o si otras máquinas pueden conectarse a él.',
-      'Le proxy fonctionne, mais il n’a pas encore de jeton. Il en faut un derrière un proxy inverse, avec TLS, ou si d’autres machines peuvent le joindre.',
+      'Pegue la dirección con #token= que el proxy mostró en su terminal. El código cambia con cada arranque.',
+      'Collez l’adresse avec #token= que le proxy a affichée dans son terminal. Le jeton change à chaque démarrage.',
     ],
+  'If the proxy has no terminal': [
+    'Si el proxy no tiene terminal',
+    'Si le proxy n’a pas de terminal',
+  ],
   'Run this on the host of the proxy, beside its file .env:': [
     'Ejecute esto en la máquina del proxy, junto a su archivo .env:',
     'Exécutez ceci sur la machine du proxy, à côté de son fichier .env :',

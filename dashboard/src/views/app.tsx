@@ -14,6 +14,7 @@ import {
 import { language } from '../texts/translations.js';
 import { ClusterView } from './cluster/index.js';
 import { DataView } from './data/index.js';
+import { TokenNotice } from './data/token.js';
 import { LessonView } from './lessons/lesson-view.js';
 import { Lessons } from './lessons/lessons.js';
 import { Metrics } from './metrics/metrics.js';
@@ -37,6 +38,7 @@ export function App() {
     <>
       <Header />
       <SourceNotice />
+      <TokenNotice />
       <Banner />
       <main class={isDisconnected.value && cursor.value === null ? 'is-lost' : ''}>
         <DisconnectedWarning />

@@ -52,14 +52,13 @@ export const PROXY_SETTINGS = {
     default: 'none',
     description:
       'The secret of the dashboard: 16 to 200 letters, digits, dashes or underscores. If it is set, each viewer ' +
-      'needs it. It is required behind a reverse proxy, with TLS, or if other machines can reach the dashboard.',
+      'needs it. Otherwise the proxy makes a token for reading at each start, and prints it only at a terminal.',
     parser: parsers.token,
   }),
   dashboardHosts: setting('DASHBOARD_HOSTS', {
     default: 'localhost',
     description:
-      'The host names under which a browser may open the dashboard. The IP addresses of this machine always work. ' +
-      'A name other than localhost requires DASHBOARD_TOKEN.',
+      'The host names under which a browser may open the dashboard. The IP addresses of this machine always work.',
     parser: parsers.hosts,
   }),
   control: setting('CONTROL', {

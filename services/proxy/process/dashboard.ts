@@ -18,7 +18,8 @@ import type { BackendStatus, Viewers } from './backend.js';
 export type DashboardClass = new (options: DashboardOptions) => Dashboard;
 
 export interface Dashboard {
-  readonly readsNeedToken: boolean;
+  /** The secret that the dashboard has made because DASHBOARD_TOKEN is not set, or else null. */
+  readonly madeToken: string | null;
   answer(request: IncomingMessage, response: ServerResponse, keepOpen: KeepOpen): boolean;
   addProxyEvent(event: ClusterEvent): void;
   close(): void;

@@ -24,8 +24,8 @@ interface HttpPortDependencies {
 }
 
 export interface ProxyHttpPort extends HttpPort {
-  /** The URL of the dashboard, for the log. It has a hint if a viewer needs DASHBOARD_TOKEN. */
-  readonly dashboardAddress: string;
+  /** The URL of the dashboard for the log, with a hint about its token. Only `atTerminal` can contain a token. */
+  readonly dashboardAddress: { readonly anywhere: string; readonly atTerminal: string };
 }
 
 /**
@@ -66,8 +66,7 @@ async function listen(port: number, dependencies: HttpPortDependencies): Promise
   });
 
   const url = dashboardUrl(secure === undefined ? 'http' : 'https', config.host, server.port);
-  const dashboardAddress = dashboard.readsNeedToken ? `${url} (${tokenHint(config)})` : url;
-  return { ...server, dashboardAddress };
+  return { ...server, dashboardAddress: describeAddress(url, dashboard.madeToken) };
 }
 
 function dashboardUrl(scheme: 'http' | 'https', host: string, port: number): string {
@@ -76,9 +75,13 @@ function dashboardUrl(scheme: 'http' | 'https', host: string, port: number): str
   return `${scheme}://${endpointText(isWildcard ? '127.0.0.1' : host, port)}/`;
 }
 
-/** The token is a secret, so the log has only its name. */
-function tokenHint({ dashboardToken }: ProxyConfig): string {
-  return dashboardToken === null
-    ? 'locked: set DASHBOARD_TOKEN in .env, and restart the proxy'
-    : 'it asks for the value of DASHBOARD_TOKEN';
+function describeAddress(url: string, madeToken: string | null): ProxyHttpPort['dashboardAddress'] {
+  if (madeToken === null) {
+    const address = `${url} (it asks for the value of DASHBOARD_TOKEN)`;
+    return { anywhere: address, atTerminal: address };
+  }
+  return {
+    anywhere: `${url} (to see keys there, set DASHBOARD_TOKEN in .env, and restart the proxy)`,
+    atTerminal: `${url}#token=${madeToken}`,
+  };
 }

@@ -252,12 +252,21 @@ describe('a proxy in front of one real node', () => {
     );
   });
 
+  const listeningLine = () => logged.find(({ event }) => event === 'listening')?.data ?? {};
+
+  function tokenHeader() {
+    const [, token = ''] = /#token=([\w-]+)/.exec(JSON.stringify(listeningLine())) ?? [];
+    return { 'x-dashboard-token': token };
+  }
+
   test('a large range is answered whole, and the dashboard lists it without its values', async () => {
     const value = 'x'.repeat(1_000_000);
     for (let at = 0; at < 36; at += 1) await relevo.put(`mb/${String(at).padStart(2, '0')}`, value);
     const ask = (limit: number) => unary('Range', { key: 'mb/', rangeEnd: 'mb0', limit });
     expect((await ask(0)).kvs).toHaveLength(36);
-    const keys = await fetch(`http://127.0.0.1:${proxy.httpPort}/api/keys?prefix=mb/`);
+    const keys = await fetch(`http://127.0.0.1:${proxy.httpPort}/api/keys?prefix=mb/`, {
+      headers: tokenHeader(),
+    });
     const shown = await keys.text();
     expect([JSON.parse(shown), shown.length < 10_000]).toMatchObject([{ count: 36 }, true]);
     await relevo.delete({ prefix: 'mb/' });
@@ -404,6 +413,17 @@ describe('a proxy in front of one real node', () => {
     const message = String(logged.find(({ event }) => event === 'listening')?.data['message']);
     const [, address = ''] = /dashboard at (\S+)/.exec(message) ?? [];
     expect((await fetch(`${address}api/about`)).status).toBe(200);
+  });
+
+  test('only the line for a terminal has the made token, which allows reading', async () => {
+    const { atTerminal: _, ...fields } = listeningLine();
+    const headers = tokenHeader();
+    expect(JSON.stringify(fields)).not.toContain(headers['x-dashboard-token']);
+    const statusOf = async (method: string): Promise<number> => {
+      const url = `http://127.0.0.1:${proxy.httpPort}/api/v3/kv/${method}`;
+      return (await fetch(url, { method: 'POST', body: '{"key":"YQ=="}', headers })).status;
+    };
+    expect([await statusOf('range'), await statusOf('txn')]).toEqual([200, 403]);
   });
 
   test('the log says which address the proxy advertises', () => {

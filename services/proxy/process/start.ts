@@ -231,8 +231,12 @@ export class RunningProxy {
     );
 
     const advertised = listAdvertised(this.#config, this.port).join(', ');
+    const { anywhere, atTerminal } = this.#httpServer.dashboardAddress;
+    const describe = (dashboard: string): string =>
+      `is listening at ${endpointText(host, this.port)} · advertises ${advertised} · dashboard at ${dashboard} · pid ${process.pid}`;
     this.#log('info', 'listening', {
-      message: `is listening at ${endpointText(host, this.port)} · advertises ${advertised} · dashboard at ${this.#httpServer.dashboardAddress} · pid ${process.pid}`,
+      message: describe(anywhere),
+      atTerminal: { message: describe(atTerminal) },
       host,
       port: this.port,
       httpPort: this.httpPort,

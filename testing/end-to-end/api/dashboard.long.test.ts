@@ -1,5 +1,6 @@
 /** The proxy's side of the dashboard on a real cluster: what it shows, what it does, and which requests it refuses. */
 import { request } from 'node:http';
+import { ALL_METHODS } from '#core/api/methods.js';
 import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.js';
 import { ControlSocket, type Cluster } from '#tools/cluster/index.js';
 import { afterTest, leaderOf, ownCluster, sharedCluster, until } from '../fixture.js';
@@ -163,7 +164,8 @@ describe('a dashboard that may act', () => {
 
 describe('a dashboard of a deployment', () => {
   test('shows the cluster, continues after a cursor, does not act, and shows nothing to strangers', async () => {
-    const { cluster } = await sharedCluster();
+    const environment = { DASHBOARD_TOKEN: 'the-token-of-a-deployment' };
+    const { cluster } = await ownCluster({ environment });
     const poll = async (cursor: string) =>
       JSON.parse((await ask(cluster, `/api/state?after=${cursor}`)).text) as LiveEvent;
     await until('there are events', async () => (await poll('')).feed.length > 0);
@@ -173,14 +175,17 @@ describe('a dashboard of a deployment', () => {
     expect((await poll(first.cursor)).from).toBe(first.from + first.feed.length);
     expect((await poll('other.5.0')).from).toBe(0);
 
+    const token = tokenHeader(cluster);
     const encodingOf = async (path: string, body?: string) =>
-      (await ask(cluster, path, { 'accept-encoding': 'gzip' }, body)).headers['content-encoding'];
+      (await ask(cluster, path, { ...token, 'accept-encoding': 'gzip' }, body)).headers[
+        'content-encoding'
+      ];
     for (const path of ['/', '/api/state', '/api/past'])
       expect(await encodingOf(path)).toBe('gzip');
     expect(await encodingOf('/api/v3/kv/range', '{"key":"YQ=="}')).toBeUndefined();
 
     const refused = async (headers: Readonly<Record<string, string>>, path = '/api/state') =>
-      (await ask(cluster, path, headers)).status;
+      (await ask(cluster, path, { ...token, ...headers })).status;
     expect(await refused({ host: 'evil.example' })).toBe(421);
     expect(await refused({ origin: 'http://evil.example' })).toBe(403);
     expect(await refused({ 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'cors' })).toBe(403);
@@ -201,6 +206,44 @@ describe('a dashboard of a deployment', () => {
     expect(JSON.parse(vote.text)).toMatchObject({
       text: expect.stringContaining('"vote"') as unknown,
     });
+  });
+
+  test('without a token, it shows the picture, and no route has a key or a value', async () => {
+    const fixture = await sharedCluster();
+    const { cluster } = fixture;
+    const [key, value] = ['marker-key', 'marker-value'];
+    const { cursor } = await state(cluster);
+    const relevo = await fixture.connect();
+    await relevo.put(key, value);
+    await relevo.get(key);
+    const isPut = ({ text }: { text: string }): boolean => /\bput\b/.test(text);
+    await until('the put is in the events and the past', async () => {
+      const past = JSON.parse((await ask(cluster, '/api/past')).text) as ClusterStatus[];
+      const log = past.at(-1)?.members[0]?.status?.log ?? [];
+      return log.some(isPut) && (await state(cluster)).feed.some(isPut);
+    });
+
+    const check = async (path: string, body?: string): Promise<number> => {
+      const { status, text } = await ask(cluster, path, { connection: 'keep-alive' }, body);
+      for (const secret of ['marker', btoa(key), btoa(value)]) expect(text).not.toContain(secret);
+      return status;
+    };
+    const picture = ['about', 'state', `state?after=${cursor}`, 'past'].map(
+      (name) => `/api/${name}`,
+    );
+    for (const path of [...picture, '/', '/metrics', '/health', '/readyz?verbose', '/debug/vars'])
+      expect([path, await check(path)]).toEqual([path, 200]);
+
+    const files = `files/${cluster.nodes[0]?.id ?? 0}`;
+    for (const path of ['keys', files, `${files}/keys.txt`, `state/../${files}`, 'other'])
+      expect([path, await check(`/api/${path}`)]).toEqual([path, 401]);
+    const gateway = ALL_METHODS.filter(({ name }) => name !== 'Authenticate').flatMap(
+      ({ http = [] }) => http,
+    );
+    for (const path of gateway)
+      expect([401, 403]).toContain(
+        await check(`/api/v3/${path}`, JSON.stringify({ key: btoa(key) })),
+      );
   });
 
   test('a leader that was killed and restarted is not shown with the state of its dead process', async () => {

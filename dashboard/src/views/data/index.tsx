@@ -13,22 +13,20 @@ import {
   writer,
   type Tab,
 } from '../../state/data.js';
-import { cursor, isOverEtcd, seesCluster, source } from '../../state/store.js';
+import { cursor, isOverEtcd, lacksToken, seesCluster, source } from '../../state/store.js';
 import { NEW_KEY, unsavedEdits } from '../../state/unsaved-edits.js';
 import { t } from '../../texts/translations.js';
 import { Changes } from './changes.js';
 import { Keys } from './keys.js';
 import { Alarms, Leases, Members, Users } from './lists.js';
 import { Files, Replicas } from './nodes.js';
-import { TokenForm, TokenSetup } from './token.js';
+import { TokenTab } from './token.js';
 
 export function DataView() {
   const store = source.value?.store ?? null;
   if (store === null)
     return <p class="empty">{t('A recording does not contain keys and files.')}</p>;
-  const tokenProblem = live.value?.about.tokenProblem;
-  if (tokenProblem !== undefined)
-    return <div class="tab">{tokenProblem === 'not-set' ? <TokenSetup /> : <TokenForm />}</div>;
+  if (lacksToken.value) return <TokenTab />;
   const etcd = live.value?.store;
   const seesNodes = seesCluster.value && !isOverEtcd.value;
   const tabs = (

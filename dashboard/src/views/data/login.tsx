@@ -22,7 +22,9 @@ export function LoginGate({
   const needsLogin = error instanceof Refusal && error.needsLogin;
   return (
     <>
-      {needsLogin && <LoginForm />}
+      {needsLogin && (
+        <LoginForm note={t('This cluster has users. You see what your roles allow.')} />
+      )}
       {/* The children stay mounted, so that an unsaved edit survives an expired login. */}
       <div class="guarded" hidden={needsLogin}>
         {children}
@@ -49,7 +51,7 @@ export function explainError(error: unknown): string {
   return t('The roles of the user {user} do not allow this.', { user });
 }
 
-function LoginForm() {
+export function LoginForm({ note }: { note: string }) {
   const [error, setError] = useState<unknown>(null);
   const logIn = async (form: HTMLFormElement): Promise<void> => {
     const fields = new FormData(form);
@@ -70,7 +72,7 @@ function LoginForm() {
       }}
     >
       <h2>{t('Log in')}</h2>
-      <p class="note">{t('This cluster has users. You see what your roles allow.')}</p>
+      <p class="note">{note}</p>
       <label class="field">
         {t('User')}
         <input name="user" autocomplete="username" required />

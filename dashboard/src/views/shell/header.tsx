@@ -11,6 +11,7 @@ import {
   isPresenting,
   isReplay,
   sourceKind,
+  lacksToken,
   seesCluster,
   showsDetails,
   showToast,
@@ -94,7 +95,7 @@ function SourceButtons() {
   const openKind = sourceKind.value;
   return (
     <div class="sources" role="group" aria-label={t('source')}>
-      {openKind === 'live' && !isOverEtcd.value && seesCluster.value && (
+      {openKind === 'live' && !isOverEtcd.value && seesCluster.value && !lacksToken.value && (
         <button
           type="button"
           onClick={() => void forkLive()}

@@ -1,21 +1,14 @@
 /**
- * Implements `client.mirror`: it opens a watch, reads the keys, applies the later changes, and starts over if that
- * watch can't continue.
+ * Implements `client.mirror`: it opens a watch, reads the keys, and applies the later changes. `subscription.ts`
+ * starts over if that watch can't continue.
  */
 import { EventEmitter } from 'node:events';
-import { performance } from 'node:perf_hooks';
 import { inspect, type InspectOptions } from 'node:util';
-import { sleepUnlessAborted } from '#runtime/timers/timers.js';
-import { Freshness } from './session/freshness.js';
 import { RelevoError } from './error.js';
 import { toDeleteChange, toPutChange } from './pairs.js';
+import { PROBE_KEY, Subscription, type Subscriber } from './subscription.js';
 import type { CallOptions, Change, Data, Keys, Pair, RangeResult } from './types.js';
 import { decodeUtf8 } from './utf8.js';
-
-/** The pause before the keys are read again is random, because a restore ends the watches of all programs at once. */
-const REREAD_PAUSE_MS_MAX = 500;
-/** The further pause without rights. Each attempt adds a line to the audit log, and may be a failed login. */
-const REFUSED_PAUSE_MS = 3_000;
 
 /** An administrator can end each of these errors, by granting a right, adding the user, or disabling logins. */
 const LOST_RIGHTS_CODES: ReadonlySet<string> = new Set([
@@ -24,9 +17,6 @@ const LOST_RIGHTS_CODES: ReadonlySet<string> = new Set([
   'login-expired',
   'login-failed',
 ]);
-
-/** A probe may read any key below the prefix. The key need not exist. */
-const PROBE_KEY = 'probe';
 
 /** As text, different binary keys could be equal. */
 const idOf = (key: Data): string => Buffer.from(key).toString('latin1');
@@ -54,22 +44,12 @@ export class Mirror extends EventEmitter<{
   readonly #keys: Keys;
   readonly #pairs: Map<string, Pair>;
   #revision: number;
-  readonly #stopped = new AbortController();
-  /** It is aborted when the copy ends for good, for any reason. */
-  readonly #ended: AbortSignal;
-  /** Ends the current watch and its reads. */
-  #attempt = new AbortController();
-  readonly #freshness = new Freshness(performance.now());
-  #timer: NodeJS.Timeout | undefined;
-  /** It is true from the report of lost rights until the next successful read. */
-  #lacksRights = false;
+  readonly #subscription: Subscription;
 
   /** @internal */
   static async open(keys: Keys, clientClosing: AbortSignal, options: CallOptions): Promise<Mirror> {
     const signals = options.signal ? [clientClosing, options.signal] : [clientClosing];
-    const mirror = new Mirror(keys, await keys.range({ all: true }, options), signals);
-    void mirror.#run();
-    return mirror;
+    return new Mirror(keys, await keys.range({ all: true }, options), signals);
   }
 
   private constructor(keys: Keys, { pairs, revision }: RangeResult, signals: AbortSignal[]) {
@@ -77,12 +57,20 @@ export class Mirror extends EventEmitter<{
     this.#keys = keys;
     this.#pairs = new Map(pairs.map((pair) => [idOf(pair.key), pair]));
     this.#revision = revision;
-    this.#ended = AbortSignal.any([this.#stopped.signal, ...signals]);
+    const subscriber: Subscriber = {
+      follow: (signal, onRead) => this.#follow(signal, onRead),
+      probe: (signal) => keys.range({ key: PROBE_KEY }, { countOnly: true, signal }),
+      canRecover: (error) => error instanceof RelevoError && LOST_RIGHTS_CODES.has(error.code),
+      onStale: () => this.emit('stale'),
+      onFresh: () => this.emit('fresh'),
+      onRefused: (error) => this.emit('error', error),
+    };
+    this.#subscription = new Subscription(subscriber, signals);
   }
 
   /** Whether the copy may be out of date: from the event `stale` or `error` until `fresh`, and after its end. */
   get isStale(): boolean {
-    return this.#freshness.isStale || this.#ended.aborted;
+    return this.#subscription.isStale;
   }
 
   /** The revision of the store that the copy shows. */
@@ -126,84 +114,22 @@ export class Mirror extends EventEmitter<{
 
   /** Stops following the store. So do the option `signal`, and the client's `close`. */
   stop(): void {
-    this.#stopped.abort();
-  }
-
-  async #run(): Promise<void> {
-    this.#ended.addEventListener('abort', () => this.#attempt.abort(), { once: true });
-    this.#armTimer();
-    while (!this.#ended.aborted) {
-      this.#attempt = new AbortController();
-      const { signal } = this.#attempt;
-      try {
-        await this.#follow(signal);
-      } catch (error) {
-        if (!signal.aborted && !isTransient(error)) this.#onLastingError(error as Error);
-      }
-      this.#attempt.abort();
-      this.#freshness.onWatchEnded();
-      const pauseMs =
-        Math.random() * REREAD_PAUSE_MS_MAX + (this.#lacksRights ? REFUSED_PAUSE_MS : 0);
-      await sleepUnlessAborted(pauseMs, this.#ended);
-    }
-    clearTimeout(this.#timer);
-  }
-
-  #onLastingError(error: Error): void {
-    if (error instanceof RelevoError && LOST_RIGHTS_CODES.has(error.code)) {
-      if (this.#lacksRights) return;
-      this.#lacksRights = true;
-      this.#freshness.onRefused();
-    } else {
-      this.stop();
-    }
-    queueMicrotask(() => this.emit('error', error));
-  }
-
-  #armTimer(): void {
-    clearTimeout(this.#timer);
-    const waitMs = Math.max(0, Math.ceil(this.#freshness.deadline - performance.now()));
-    if (waitMs < Infinity) this.#timer = setTimeout(() => this.#tick(), waitMs);
-  }
-
-  #tick(): void {
-    const due = this.#freshness.tick(performance.now());
-    this.#armTimer();
-    if (due === 'probe') void this.#probe(this.#attempt.signal);
-    else if (due === 'stale') {
-      // A resumed watch does not say when it has caught up, so the copy starts over.
-      this.#attempt.abort();
-      this.emit('stale');
-    }
-  }
-
-  async #probe(signal: AbortSignal): Promise<void> {
-    const read = this.#keys.range({ key: PROBE_KEY }, { countOnly: true, signal });
-    const [{ status }] = await Promise.allSettled([read]);
-    if (signal.aborted) return;
-    if (status === 'fulfilled') this.#freshness.onRead(performance.now());
-    else this.#freshness.onProbeFailed(performance.now());
-    this.#armTimer();
-  }
-
-  async #readAll(signal: AbortSignal): Promise<void> {
-    this.#replace(await this.#keys.range({ all: true }, { signal }));
-    this.#lacksRights = false;
-    if (this.#freshness.isStale) queueMicrotask(() => this.emit('fresh'));
-    this.#freshness.onRead(performance.now());
-    this.#armTimer();
+    this.#subscription.stop();
   }
 
   /**
    * A watch notices a replaced cluster only from its first message on, so the keys are read after that message.
    * This repeats the read of `open`, which can't wait for a watch, because a watch has no timeout.
    */
-  async #follow(signal: AbortSignal): Promise<void> {
+  async #follow(signal: AbortSignal, onRead: () => void): Promise<void> {
     let hasRead = false;
     const parts: Change[][] = [];
     for await (const message of this.#keys.watch({ all: true }, { signal })) {
-      if (!hasRead) await this.#readAll(signal);
-      hasRead = true;
+      if (!hasRead) {
+        this.#replace(await this.#keys.range({ all: true }, { signal }));
+        onRead();
+        hasRead = true;
+      }
       parts.push(message.changes.filter(({ revision }) => revision > this.#revision));
       if (message.isPartial) continue;
       this.#apply(parts.splice(0).flat(), Math.max(this.#revision, message.revision));
@@ -242,10 +168,4 @@ export class Mirror extends EventEmitter<{
     this.#pairs.delete(id);
     return toDeleteChange(change.key, change.revision, previous);
   }
-}
-
-function isTransient(error: unknown): boolean {
-  if (!(error instanceof RelevoError)) return false;
-  const hasLostHistory = error.code === 'revision-compacted' || error.code === 'cluster-replaced';
-  return hasLostHistory || error.outcome === 'not-done';
 }

@@ -24,6 +24,8 @@ export interface Command<Args = unknown[], Options = object> {
   readonly failsFast?: true;
   /** If true, the command advises `--consistency stale` when only such reads work. Old data is better than none. */
   readonly savesData?: true;
+  /** If true, `usage` is one list of arguments. `run` gets two lists: the words before `--`, and those after it. */
+  readonly takesProgram?: true;
   /** Adds the options and the help text of this command to its parser. */
   options?(parser: Parser): void;
   run(invocation: Invocation, args: Args, options: Options): Promise<ExitCode>;

@@ -78,7 +78,7 @@ export async function runCommand(
     const parser = addCommand(program, command);
     parser.action(async () => {
       refuseExcessArguments(parser, words);
-      exit = await invoke(command, parser, context);
+      exit = await invoke(command, parser, argumentsOf(command, parser, words), context);
     });
   }
 
@@ -147,6 +147,7 @@ function addCommand(program: Parser, command: Command): Parser {
 
   // For `del --prefix a --prefix b`, commander would keep only b. `required` marks an option that takes a value.
   for (const option of parser.options.filter(({ required }) => required)) {
+    if (Array.isArray(option.defaultValue)) continue;
     const event = `option:${option.name()}`;
     let count = 0;
     parser.on(event, () => {
@@ -178,10 +179,18 @@ function refuseExcessArguments(parser: Parser, words: readonly string[]): void {
   throw new UsageError(`${message}:\n  ${quoted.join(' ')}`);
 }
 
-/** Runs the command with the arguments and options that `parser` has read. */
+/** Commander drops the `--`, so only `words` show where a program begins. */
+function argumentsOf(command: Command, parser: Parser, words: readonly string[]): unknown[] {
+  if (command.takesProgram !== true) return parser.processedArgs;
+  const program = words.includes('--') ? words.slice(words.indexOf('--') + 1) : [];
+  return [parser.args.slice(0, parser.args.length - program.length), program];
+}
+
+/** Runs the command with the options that `parser` has read. */
 async function invoke(
   command: Command,
   parser: Parser,
+  args: unknown[],
   context: CommandContext,
 ): Promise<ExitCode> {
   const { cli, connections, launcher } = context;
@@ -201,7 +210,7 @@ async function invoke(
     const { onConnecting } = monitor;
     const invocation = new Invocation(settings, cli, connections, signal, launcher, onConnecting);
     try {
-      const exit = await command.run(invocation, parser.processedArgs, options);
+      const exit = await command.run(invocation, args, options);
       invocation.proxyWarning.check();
       return exit;
     } catch (error) {

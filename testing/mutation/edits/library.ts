@@ -60,7 +60,7 @@ const EDITS: readonly Edit[] = [
   },
   {
     name: 'the timer of a mirror outlives close',
-    file: 'library/mirror.ts',
+    file: 'library/subscription.ts',
     right: '    }\n    clearTimeout(this.#timer);',
     wrong: '    }',
     symptom: 'close leaves nothing',

@@ -268,7 +268,7 @@ test('rules 20, 32, 35: any appends, cuts, snapshots, votes, failed syncs and cr
 test.each([
   ['entries reported before they are synced', { ...RULES, syncsBeforeReporting: () => false }],
   ['no sync of the directory (rule 32)', { ...RULES, syncsDirectory: () => false }],
-  ['the cache trusted after a failed sync', { ...RULES, rewritesUnconfirmed: () => false }],
+  ['the cache trusted after a failed sync', { ...RULES, copiesLastSegment: () => false }],
   ['every tail taken for damage', { ...RULES, isDamage: () => true }],
 ])('a mutant is caught: %s', (_name, rules) => {
   const details = fc.check(

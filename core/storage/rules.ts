@@ -2,9 +2,7 @@
  * The durability rules of the storage, as named functions. Production always uses `RULES`. A test or a lesson replaces
  * one rule with a mutant, to show why the rule is needed. The numbers refer to core/raft/README.md.
  */
-import type { DiskResult } from './types.js';
-
-type DiskFailure = DiskResult & { readonly ok: false };
+import type { DiskFailure, DiskResult } from './types.js';
 
 export interface StorageRules {
   /** Rule 41: an invalid line in place of entry `expected` is damage if the log records this entry as synced. */
@@ -27,10 +25,10 @@ export interface StorageRules {
    */
   failureOf(result: DiskResult): DiskFailure | null;
   /**
-   * Recovery writes the part of the log that no note confirms again. After a failed sync, Linux keeps those bytes in
-   * its cache as if they were on the disk, and the next sync succeeds without writing them.
+   * Recovery writes the last segment to a new file. After a failed sync, Linux keeps the bytes in its cache as if they
+   * were on the disk, and neither a sync nor a write in place brings them there.
    */
-  rewritesUnconfirmed(): boolean;
+  copiesLastSegment(): boolean;
   /** Rule 34: a snapshot replaces the log if the log does not have the snapshot's last entry. */
   snapshotReplacesLog(termInLog: number | null, termOfSnapshot: number): boolean;
   /** Rule 35: a snapshot that is not newer than the committed state of this node is not installed. */
@@ -46,7 +44,7 @@ export const RULES = Object.freeze<StorageRules>({
   announcesCut: () => true,
   reportsAfterCut: (writing, cutFrom) => Math.min(writing, cutFrom - 1),
   failureOf: (result) => (result.ok ? null : result),
-  rewritesUnconfirmed: () => true,
+  copiesLastSegment: () => true,
   snapshotReplacesLog: (termInLog, termOfSnapshot) => termInLog !== termOfSnapshot,
   isOlderSnapshot: (index, committed) => index <= committed,
 });

@@ -37,13 +37,6 @@ export type DiskOperation =
       readonly size: number;
       readonly data: Uint8Array;
     }
-  /** Writes in place from `offset` to the end of the file, without truncating it. A sync must follow. */
-  | {
-      readonly op: 'overwrite';
-      readonly path: string;
-      readonly offset: number;
-      readonly data: Uint8Array;
-    }
   /** fsync: content and length of the file survive a power failure. */
   | { readonly op: 'sync'; readonly path: string }
   /** Makes the names in the directory survive a power failure. Does nothing on platforms that do not support it. */
@@ -66,6 +59,8 @@ export type DiskOperation =
 export type DiskResult =
   | { readonly ok: true; readonly names?: readonly string[]; readonly data?: Uint8Array | null }
   | { readonly ok: false; readonly code: DiskErrorCode; readonly message: string };
+
+export type DiskFailure = DiskResult & { readonly ok: false };
 
 /** The code is `full` if there is no space left, and `failed` for any other error. */
 export type DiskErrorCode = 'full' | 'failed';

@@ -3,7 +3,7 @@
  * operation at a time, and their caller sends back the operation's result. So the generators read like blocking code,
  * and still run on the simulated disk.
  */
-import type { DiskOperation, DiskResult, Refusal } from '../types.js';
+import type { DiskFailure, DiskOperation, DiskResult, Refusal } from '../types.js';
 import { concatenate } from '../../collections/concatenate.js';
 
 export type Steps<Result> = Generator<DiskOperation, Result, DiskResult>;
@@ -23,23 +23,30 @@ export const RESTORE_ADVICE =
 export const damageError = (what: string): Refused =>
   new Refused({ code: 'damaged', message: `${what}. ${RESTORE_ADVICE}` });
 
+const MIB = 1024 * 1024;
 /** How much of a file is read at once, in bytes. */
-const READ_BYTES = 1024 * 1024;
+const READ_BYTES = MIB;
 /**
  * The size of a read if the whole file is needed. A segment of the log fits, so a segment need not be joined from
  * parts.
  */
-const READ_FILE_BYTES = 32 * 1024 * 1024;
+const READ_FILE_BYTES = 32 * MIB;
 
 /** Executes one operation. Throws `Refused` if the disk fails. */
 export function* perform(operation: DiskOperation): Steps<DiskResult & { ok: true }> {
   const result = yield operation;
   if (result.ok) return result;
+  throw diskError(result);
+}
+
+/** `neededBytes` is the room that the failed step needs, if that is known. */
+export function diskError({ code, message }: DiskFailure, neededBytes?: number): Refused {
+  const room = neededBytes === undefined ? 'room' : `room for ${Math.ceil(neededBytes / MIB)} MiB`;
   const remedy =
-    result.code === 'full' ? 'Make room on this disk' : 'Repair the disk or its permissions';
-  throw new Refused({
+    code === 'full' ? `Make ${room} on this disk` : 'Repair the disk or its permissions';
+  return new Refused({
     code: 'disk-failed',
-    message: `${result.message}. ${remedy}; no stored data is lost.`,
+    message: `${message}. ${remedy}; no stored data is lost.`,
   });
 }
 

@@ -1,8 +1,8 @@
 /**
- * The steps of `recovery.ts` that concern the log, in their order: read its files (segments), refuse damage, write
- * the unconfirmed end again, truncate a torn write, and replace the log if it lacks the last entry of the snapshot.
+ * The steps of `recovery.ts` that concern the log, in their order: read its files (segments), refuse damage,
+ * truncate a torn write, and replace the log if it lacks the last entry of the snapshot.
  */
-import type { ChainPosition, LogLines, LogState, LogProgress, Segment } from '../log/log-state.js';
+import type { ChainPosition, LogLines, LogState, LogProgress } from '../log/log-state.js';
 import type { EntryCollector } from '../log/entry-collector.js';
 import { LogCache } from '../log/log-cache.js';
 import { LOG, QUARANTINE, segmentPath, parseFileNumbers } from '../paths.js';
@@ -16,7 +16,6 @@ import {
   type SegmentFile,
   isDamaged,
 } from '../log/log-scanner.js';
-import { LINE_FEED } from '../sealed-line.js';
 import { planReplacement } from '../log/segments.js';
 import { damageError, perform, performAll, readFile, type Steps } from '../disk/steps.js';
 import type { Owner, Identity } from '../types.js';
@@ -27,7 +26,7 @@ const NO_BYTES = new Uint8Array(0);
 
 /**
  * Reads the segments one by one. Only the bytes of the last valid segment and of all later files stay in memory:
- * recovery writes the end of that segment again, and copies what it removes to quarantine/.
+ * recovery writes that segment to a new file, and copies what it removes to quarantine/.
  */
 export function* readSegments(
   names: readonly string[],
@@ -50,36 +49,6 @@ export function* readSegments(
     files.push({ first, bytes: scanner.keepsEntries ? bytes : NO_BYTES });
   }
   return files;
-}
-
-/**
- * Writes the end of the log again, from the last confirmed entry on. A sync alone would prove nothing:
- * 1. The sync of entry 7 fails. Linux reports that once, and marks the pages as clean.
- * 2. The node restarts, reads entry 7 from the cache, and syncs the file. That succeeds, and writes nothing.
- * 3. The node acknowledges entry 7. After a reboot, the file has zeros there.
- *
- * The bytes must be those of the scan, because the cache may have dropped the pages since. Earlier segments need no
- * write: a segment begins only after the sync of the previous one has succeeded.
- */
-export function* rewriteUnconfirmed(
-  files: readonly SegmentFile[],
-  { segments, synced }: Scan,
-  rules: StorageRules,
-): Steps<void> {
-  const segment = segments.at(-1);
-  const file = files.find(({ first }) => first === segment?.first);
-  if (segment === undefined || file === undefined || !rules.rewritesUnconfirmed()) return;
-
-  const offset = endOfEntry(segment, file.bytes, synced);
-  const data = file.bytes.subarray(offset);
-  if (data.length > 0)
-    yield* perform({ op: 'overwrite', path: segmentPath(file.first), offset, data });
-}
-
-/** Returns the offset after the line of the entry `index`, or 0 if the segment does not have that entry. */
-function endOfEntry({ first, offsets }: Segment, bytes: Uint8Array, index: number): number {
-  const start = offsets[index - first];
-  return start === undefined ? 0 : bytes.indexOf(LINE_FEED, start) + 1;
 }
 
 /** Throws `Refused` if the log is damaged. */

@@ -1,13 +1,6 @@
 /** Rule 41: what a start makes of files that are not as they were written. */
 import { entryText } from '../../raft/testing/entry-text.js';
-import {
-  BENCH_EXPECTATION,
-  commands,
-  StorageHarness,
-  type RecoveredWithLines,
-} from '#simulator/cluster/index.js';
-import type { Steps } from '../disk/steps.js';
-import { recover } from './recovery.js';
+import { commands, StorageHarness, type RecoveredWithLines } from '#simulator/cluster/index.js';
 import { segmentPath } from '../paths.js';
 import { encodeNote } from '../log/notes-and-headers.js';
 import {
@@ -243,21 +236,6 @@ test('a disk that fails while recovery reads or syncs is named', () => {
     code: 'disk-failed',
     message: expect.stringContaining('sync of') as unknown,
   });
-});
-
-test('only the bytes after the last confirmed entry are written again', () => {
-  const bench = written();
-  const steps = recover(BENCH_EXPECTATION);
-  const rewritten: string[] = [];
-  function* observed(): Steps<void> {
-    for (let step = steps.next(); step.done !== true; step = steps.next(yield step.value)) {
-      if (step.value.op === 'overwrite') rewritten.push(new TextDecoder().decode(step.value.data));
-    }
-  }
-
-  bench.disk.runStart(observed());
-
-  expect(rewritten).toEqual([expect.stringMatching(/^(\{"note":.*\n)+$/)]);
 });
 
 test('a note that confirms more than the log holds is not believed', () => {

@@ -35,13 +35,8 @@ import { moveToQuarantine } from './quarantine.js';
 import { RULES, type StorageRules } from '../rules.js';
 import { EntryCollector } from '../log/entry-collector.js';
 import type { LineReader } from '../log/evicted-lines.js';
-import {
-  validateLog,
-  repairLog,
-  readSegments,
-  reconcileWithSnapshot,
-  rewriteUnconfirmed,
-} from './log-recovery.js';
+import { validateLog, repairLog, readSegments, reconcileWithSnapshot } from './log-recovery.js';
+import { copyLastSegment } from './last-segment.js';
 import { LogScanner, type Scan, type SegmentFile } from '../log/log-scanner.js';
 import { LINE_FEED } from '../sealed-line.js';
 import { finishTruncation } from '../log/segments.js';
@@ -180,11 +175,11 @@ function* repair(
     remarks.push(`the node is called ${nodeName} now; its directory was made for ${identity.name}`);
   }
 
-  // This comes first, because a copy-on-write file system needs room for the next step.
+  // This comes first, because the next step needs room.
   yield* removeTempFiles(names);
 
   // The repairs rely on files that a killed process or a failed sync may have left only in the page cache.
-  yield* rewriteUnconfirmed(files, scan, rules);
+  yield* copyLastSegment(files, scan, rules);
   yield* syncAll([], files, snapshot);
 
   yield* repairLog(files, scan, rules, remarks);

@@ -233,8 +233,6 @@ export class FileDisk implements Disk {
       case 'append-sync':
       case 'append':
         return this.#append(operation);
-      case 'overwrite':
-        return this.#overwrite(operation);
       case 'sync':
         return this.#sync(operation.path);
       case 'write-file':
@@ -270,12 +268,6 @@ export class FileDisk implements Disk {
     const isDurable = operation.op === 'append-sync';
     await file.append(data, isDurable);
     if (isDurable) addDuration(this.syncs, performance.now() - startedAt);
-    return DONE;
-  }
-
-  async #overwrite(operation: DiskOperation & { op: 'overwrite' }): Promise<DiskResult> {
-    const file = await this.#openFile(operation.path);
-    await file.overwrite(operation.offset, operation.data);
     return DONE;
   }
 

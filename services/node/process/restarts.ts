@@ -9,7 +9,7 @@ import { IDENTITY } from '#core/storage/index.js';
 import type { NodeConfig } from '#runtime/config/index.js';
 import type { RunningService, ServiceTools } from '#runtime/lifecycle/index.js';
 import type { Environment } from './environment.js';
-import { hasRoom } from './files/free-space.js';
+import { missingBytes } from './files/free-space.js';
 import { DiskFailed } from './open-directory.js';
 
 const RESTART_POLL_MS = 1_000;
@@ -36,6 +36,7 @@ export async function serveWithRestarts(
   });
   let restarting: Promise<void> | null = null;
   let restartedAt = -Infinity;
+  let hasAskedForRoom = false;
 
   function waitForDisk(error: unknown): DiskFailed {
     if (!(error instanceof DiskFailed)) throw error;
@@ -43,12 +44,23 @@ export async function serveWithRestarts(
     return error;
   }
 
+  /** Says once for each wait how much is missing. */
+  async function hasRoom(): Promise<boolean> {
+    const mebibytes = Math.ceil((await missingBytes(dataDirectory)) / 1024 ** 2);
+    if (mebibytes > 0 && !hasAskedForRoom) {
+      const message = `waits for room: free ${mebibytes} MiB on the disk of ${dataDirectory}`;
+      log('warn', 'waits-for-room', { message });
+    }
+    hasAskedForRoom = mebibytes > 0;
+    return mebibytes === 0;
+  }
+
   const findReason = async (serving: ServingNode): Promise<string | null> => {
     if (serving.hasFoundCluster()) return 'it has no data, and has found its cluster';
     if (!serving.isDiskFull() || performance.now() - restartedAt < RESTART_INTERVAL_MS_MIN)
       return null;
     const hasInjectedDiskFault = (faultInjector?.diskFaults().length ?? 0) > 0;
-    if (hasInjectedDiskFault || !(await hasRoom(dataDirectory))) return null;
+    if (hasInjectedDiskFault || !(await hasRoom())) return null;
     return 'its disk was full, and has room again';
   };
   const restartIfPossible = async (): Promise<void> => {

@@ -152,7 +152,7 @@ test('a failure is sticky for its lane, until the next process', () => {
   expect(rig.text('f')).toBe('onetwo');
 });
 
-test('after a failed sync, only the cache has the bytes, until they are written again', () => {
+test('after a failed sync, only the cache has the bytes, until they get new sectors', () => {
   const afterFailure = (...more: DiskOperation[]) =>
     outcomes((rig) => {
       rig.submit(...made('f', 'synced'));
@@ -166,8 +166,13 @@ test('after a failed sync, only the cache has the bytes, until they are written 
     });
 
   expect(afterFailure()).toEqual(new Set(['synced\0\0\0']));
-  const again = { op: 'overwrite', path: 'f', offset: 6, data: data('abc') } as const;
-  expect(afterFailure(again)).toEqual(new Set(['syncedabc']));
+  const inPlace = [{ op: 'truncate', path: 'f', size: 6 } as const, append('f', 6, 'abc')];
+  expect(afterFailure(...inPlace)).toEqual(new Set(['synced\0\0\0']));
+  expect(afterFailure(append('f', 9, 'x'.repeat(505)))).toEqual(
+    new Set([`synced${'\0'.repeat(506)}xx`]),
+  );
+  const anew = { op: 'write-file', path: 'f', data: data('syncedabc') } as const;
+  expect(afterFailure(anew)).toEqual(new Set(['syncedabc']));
 });
 
 test('a full disk refuses to extend files, but still reads and removes them', () => {

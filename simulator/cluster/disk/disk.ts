@@ -1,7 +1,7 @@
 /**
  * A simulated disk in memory. It has latency and errors, and loses data that was not synced. Programs see the effect of
  * a request when they submit it. A crash keeps the durable data and a random part of the requests that had begun.
- * A sync that fails leaves its bytes only in the cache, as on Linux.
+ * A sync that fails leaves its bytes only in the cache, as on Linux, and so does each later write to its sectors.
  */
 import type {
   Disk,
@@ -48,7 +48,7 @@ interface Failing {
 interface DiskFaults {
   /** The next matching operation fails. */
   failing: Failing | null;
-  /** Every write fails, also one in place, as on a copy-on-write file system. */
+  /** Every write fails. */
   isFull: boolean;
   /** Every operation that changes something fails. */
   isBroken: boolean;

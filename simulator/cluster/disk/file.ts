@@ -18,10 +18,20 @@ type FileRecord = Moment &
     | { readonly kind: 'truncate'; readonly size: number }
   );
 
+type Write = FileRecord & { readonly kind: 'write' };
+
+/** The bytes of a write that fall into one sector. */
+interface Part {
+  readonly sector: number;
+  readonly at: number;
+  readonly data: Uint8Array;
+}
+
 export interface FileState {
   readonly durable: Uint8Array;
   readonly records: readonly FileRecord[];
   readonly cached?: Uint8Array;
+  readonly failedSectors?: readonly number[];
 }
 
 /** The size of an atomic write. */
@@ -76,19 +86,26 @@ export class DiskFile {
   #durable: Bytes;
   /** After a failed sync: what the cache has in place of `#durable`. Otherwise null. */
   #cached: Bytes | null;
+  /** The sectors whose sync has failed. No later write reaches them, until a truncation frees them. */
+  readonly #failedSectors: Set<number>;
   /** Changes that are not durable yet, in order. */
   #records: FileRecord[];
 
   constructor(state: FileState = { durable: new Uint8Array(0), records: [] }) {
     this.#durable = new Bytes(state.durable);
     this.#cached = state.cached === undefined ? null : new Bytes(state.cached);
+    this.#failedSectors = new Set(state.failedSectors);
     this.#records = [...state.records];
     this.#seen = this.#rebuilt();
   }
 
   dump(): FileState {
-    const state = { durable: this.#durable.contents().slice(), records: [...this.#records] };
-    return this.#cached === null ? state : { ...state, cached: this.#cached.contents().slice() };
+    return {
+      durable: this.#durable.contents().slice(),
+      records: [...this.#records],
+      ...(this.#cached !== null && { cached: this.#cached.contents().slice() }),
+      ...(this.#failedSectors.size > 0 && { failedSectors: [...this.#failedSectors] }),
+    };
   }
 
   get size(): number {
@@ -120,21 +137,42 @@ export class DiskFile {
   /** Completes a sync that was requested after record `upTo`. */
   sync(upTo: number): void {
     for (const record of this.#takeRecords(upTo)) {
-      this.#durable.apply(record);
-      this.#cached?.apply(record);
+      if (this.#failedSectors.size > 0) this.#syncAroundFailures(record);
+      else {
+        this.#durable.apply(record);
+        this.#cached?.apply(record);
+      }
     }
   }
 
   /**
    * Fails such a sync as Linux does: the written pages count as clean. Programs still read them, but no later sync
-   * writes them, and the disk has zeros or the old bytes (Rebello et al., USENIX ATC 2020).
+   * writes them, and the disk has zeros or the old bytes (Rebello et al., USENIX ATC 2020). Writing them again does
+   * not help: ext4 in Linux 6.12 reports success, and still reads such blocks as zeros after the next mount.
    */
   failSync(upTo: number): void {
     for (const record of this.#takeRecords(upTo)) {
-      this.#cached ??= new Bytes(this.#durable.contents());
-      this.#cached.apply(record);
-      this.#durable.resize(this.#cached.size);
+      if (record.kind === 'write')
+        for (const { sector } of partsOf(record)) this.#failedSectors.add(sector);
+      this.#syncAroundFailures(record);
     }
+  }
+
+  /** The cache gets the whole change, and the disk only its parts outside the failed sectors. */
+  #syncAroundFailures(record: FileRecord): void {
+    this.#cached ??= new Bytes(this.#durable.contents());
+    this.#cached.apply(record);
+    this.#durable.resize(this.#cached.size);
+    if (record.kind === 'write') {
+      for (const { at, data } of this.#arrivingParts(record)) this.#durable.put(at, data);
+      return;
+    }
+    for (const sector of this.#failedSectors)
+      if (sector * SECTOR_BYTES >= record.size) this.#failedSectors.delete(sector);
+  }
+
+  #arrivingParts(write: Write): Part[] {
+    return partsOf(write).filter(({ sector }) => !this.#failedSectors.has(sector));
   }
 
   #takeRecords(upTo: number): FileRecord[] {
@@ -177,7 +215,11 @@ export class DiskFile {
     }
     const length = lengths[Math.floor(random.next() * lengths.length)] ?? 0;
     const left = this.#durable;
-    for (const record of records) if (record.kind === 'write') keepSome(left, record, random);
+    for (const record of records) {
+      if (record.kind !== 'write') continue;
+      left.resize(Math.max(left.size, record.at + record.data.length));
+      for (const part of this.#arrivingParts(record)) keepSome(left, part, random);
+    }
     left.resize(length);
     this.#seen = new Bytes(left.contents());
   }
@@ -194,20 +236,21 @@ export class DiskFile {
   }
 }
 
-function keepSome(
-  left: Bytes,
-  { at, data }: FileRecord & { readonly kind: 'write' },
-  random: DiskChance,
-): void {
+function partsOf({ at, data }: Write): Part[] {
+  const parts: Part[] = [];
   const end = at + data.length;
-  if (left.size < end) left.resize(end);
   for (let from = at; from < end;) {
-    const to = Math.min(end, (Math.floor(from / SECTOR_BYTES) + 1) * SECTOR_BYTES);
-    const chance = random.next();
-    if (chance < 0.6) {
-      const torn = chance < 0.45 ? to : from + Math.floor(((chance - 0.45) / 0.15) * (to - from));
-      left.put(from, data.subarray(from - at, torn - at));
-    }
+    const sector = Math.floor(from / SECTOR_BYTES);
+    const to = Math.min(end, (sector + 1) * SECTOR_BYTES);
+    parts.push({ sector, at: from, data: data.subarray(from - at, to - at) });
     from = to;
   }
+  return parts;
+}
+
+function keepSome(left: Bytes, { at, data }: Part, random: DiskChance): void {
+  const chance = random.next();
+  if (chance >= 0.6) return;
+  const kept = chance < 0.45 ? data.length : Math.floor(((chance - 0.45) / 0.15) * data.length);
+  left.put(at, data.subarray(0, kept));
 }

@@ -149,9 +149,6 @@ export class DiskVolume {
         file.write(operation.size, operation.data, at);
         return operation.op === 'append' ? DONE : this.#sync(operation.path, at, doneAt);
       }
-      case 'overwrite':
-        this.#create(operation.path, at).write(operation.offset, operation.data, at);
-        return DONE;
       case 'sync':
         return this.#sync(operation.path, at, doneAt);
       case 'truncate': {

@@ -10,7 +10,6 @@ const FAILING_OPERATIONS = [
   null,
   'append-sync',
   'append',
-  'overwrite',
   'sync',
   'write-file',
   'rename',

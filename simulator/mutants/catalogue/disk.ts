@@ -67,12 +67,12 @@ export const DISK_BUGS: readonly Mutant[] = [
   {
     name: 'cache-trusted-after-failed-sync',
     what: 'After a failed sync, recovery reads the log from the cache, and only syncs it again.',
-    rule: 'storage rewritesUnconfirmed',
+    rule: 'storage copiesLastSegment',
     source: 'Rebello et al., ATC ’20; found here with a full disk under ext4',
     symptom: 'durable is on disk',
     hunt: {
       by: 'simulator',
-      rules: worldRules({ storage: { rewritesUnconfirmed: () => false } }),
+      rules: worldRules({ storage: { copiesLastSegment: () => false } }),
       course: courseOf(['failing-disk', 'full-disk']),
     },
   },

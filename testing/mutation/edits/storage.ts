@@ -1,6 +1,19 @@
+import { courseOf } from '#simulator/mutants/catalogue/courses.js';
 import type { Edit } from './edit.js';
 
 export const STORAGE_EDITS: readonly Edit[] = [
+  {
+    name: 'after a failed sync, recovery writes the last line of the log again in place',
+    source: 'found here with ext4 in Linux 6.12',
+    file: 'core/storage/recovery/last-segment.ts',
+    right: 'replaceFile(path, bytes, LOG, rules)',
+    wrong: `[bytes.lastIndexOf(10, -2) + 1].flatMap((size) => [
+      { op: 'truncate', path, size },
+      { op: 'append-sync', path, size, data: bytes.subarray(size) },
+    ])`,
+    symptom: 'durable is on disk',
+    course: courseOf(['failing-disk', 'full-disk']),
+  },
   {
     name: 'a follower does not count the lines that it receives',
     file: 'core/storage/log/log-cache.ts',

@@ -216,9 +216,8 @@ afterEach(async () => {
     const steps = Storage.recover(EXPECT);
     function* withEviction(): Steps<void> {
       for (let step = steps.next(); step.done !== true; step = steps.next(yield step.value)) {
-        if (step.value.op !== 'overwrite') continue;
-        const { path, offset } = step.value;
-        fs.writeFileSync(at(path), fs.readFileSync(at(path)).fill(0, offset));
+        if (step.value.op !== 'write-file') continue;
+        fs.writeFileSync(at(NEWEST), fs.readFileSync(at(NEWEST)).fill(0));
         isEvicted = true;
       }
     }

@@ -152,17 +152,6 @@ export class GuardedFile {
     });
   }
 
-  /** Replaces the bytes from `offset` to the end in place. Those that the file had when it was opened do not count. */
-  overwrite(offset: number, data: Uint8Array): Promise<void> {
-    return this.#guardedWrite(async () => {
-      if (this.size < offset) throw new Error(`${this.#path} was shortened by another program`);
-      this.#content = await readContent(this.#bestCopy(offset), this.#copyBytesMax);
-      this.#isUnsynced = true;
-      await writeAll(this.#handle.fd, data, offset);
-      this.#content.add(data);
-    });
-  }
-
   truncate(size: number): Promise<void> {
     return this.#guardedWrite(async () => {
       this.#content = await readContent(this.#bestCopy(size), this.#copyBytesMax);

@@ -45,7 +45,8 @@ export class Journal {
       for (const key of parseKeys(list))
         this.written.set(key, revision === undefined ? null : Number(revision));
     }
-    this.#isComplete = lines[0] === JOURNAL_START;
+    // After a failed sync, even a later entry that was synced may read as zeros after a reboot.
+    this.#isComplete = lines[0] === JOURNAL_START && !text.includes('\0');
     this.unanswered = [...open].filter(([, count]) => count > 0).map(([list]) => parseKeys(list));
     this.#unansweredKeys = new Set(this.unanswered.flat());
   }

@@ -47,7 +47,7 @@ export const ETCD_FLAGS: readonly EtcdFlags[] = [
   row('watch-progress-notify-interval', 'set `WATCH_PROGRESS_INTERVAL` on the proxy'),
   row('auth-token-ttl', 'set `LOGIN_TIMEOUT`'),
   row('cors', 'set `CORS` on the proxy'),
-  row('host-whitelist', 'set `DASHBOARD_HOSTS` for the dashboard'),
+  row('host-whitelist', 'set `API_HOSTS` and `DASHBOARD_HOSTS` on the proxy'),
   row('cert-file key-file trusted-ca-file', 'set `CERT_FILE`, `KEY_FILE` and `TRUSTED_CA_FILE`'),
   row(
     'client-cert-auth client-cert-allowed-hostname client-crl-file',

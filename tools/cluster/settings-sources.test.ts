@@ -65,6 +65,7 @@ const SAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   PROXY_PORT: ['5005', '5006'],
   PROXY_HTTP_PORT: ['5007', '5008'],
   PROXY_ENDPOINTS: ['a.example:1', 'b.example:2,c.example:2'],
+  API_HOSTS: ['a.example', 'b.example,c.example'],
   DASHBOARD: ['false', 'true'],
   DASHBOARD_TOKEN: ['a'.repeat(16), 'b'.repeat(16)],
   DASHBOARD_HOSTS: ['a.example', 'b.example'],

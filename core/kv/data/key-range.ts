@@ -26,7 +26,7 @@ export function asPrefix({ key, end }: KeyRange): ByteString | null {
 }
 
 /** Returns the first key after all keys with this prefix. */
-function afterPrefix(prefix: ByteString): ByteString {
+export function afterPrefix(prefix: ByteString): ByteString {
   let last = prefix.length - 1;
   while (last >= 0 && prefix[last] === '\xff') last -= 1;
   if (last < 0) return '\0';

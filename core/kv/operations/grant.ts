@@ -23,7 +23,7 @@ export interface GrantResult extends Grant {
 }
 
 /** The longest time to live, in seconds. etcd has the same limit. */
-const TTL_MAX = 9_000_000_000;
+export const TTL_MAX = 9_000_000_000;
 
 export function checkTtl(ttl: number): Refused | null {
   if (ttl <= TTL_MAX) return null;

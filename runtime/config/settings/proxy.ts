@@ -32,9 +32,16 @@ export const PROXY_SETTINGS = {
   corsOrigins: optionalSetting('CORS', {
     default: 'none',
     description:
-      'The origins of web pages that may call the JSON gateway, such as `https://ui.example`. With `*`, any ' +
+      'The origins of web pages that may use plain HTTP and the JSON gateway, such as `https://ui.example`. With `*`, any ' +
       'page can read and write keys, unless authentication is enabled.',
     parser: parsers.origins,
+  }),
+  apiHosts: optionalSetting('API_HOSTS', {
+    default: 'none',
+    description:
+      'More host names under which clients may use plain HTTP without TLS. IP addresses, names without a dot ' +
+      'and the names in PROXY_ENDPOINTS always work.',
+    parser: parsers.hosts,
   }),
   httpPort: setting('PROXY_HTTP_PORT', {
     default: '8080',

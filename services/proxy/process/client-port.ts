@@ -1,4 +1,4 @@
-/** The client port of a proxy: gRPC with its services, and the JSON gateway for clients that speak HTTP/1.1. */
+/** The client port of a proxy: gRPC with its services, and the JSON gateway and plain HTTP for other clients. */
 import type { Server as HttpServer } from 'node:http';
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -21,6 +21,7 @@ import { answerMonitoring, type MonitoringDependencies } from './api/gateway/mon
 import { createJsonGateway } from './api/gateway/server.js';
 import { serveGrpc } from './api/grpc/server.js';
 import { explainRefusal } from './api/grpc/transport-errors.js';
+import type { PlainHttp } from './api/http/server.js';
 import type { ArchiveReports } from './archive-reports.js';
 import type { BackendServices } from './backend.js';
 
@@ -41,7 +42,11 @@ interface Dependencies {
   readonly connectionLimits: DescriptorBudget['clients'];
   readonly memory: ClientMemory;
   /** The API needs the server of this port, so it exists only after the constructor. */
-  readonly api: () => { endpoints: readonly Endpoint[]; monitoring: MonitoringDependencies };
+  readonly api: () => {
+    endpoints: readonly Endpoint[];
+    monitoring: MonitoringDependencies;
+    plainHttp: PlainHttp;
+  };
 }
 
 export class ProxyClientPort {
@@ -96,6 +101,7 @@ export class ProxyClientPort {
       this.server,
       (request, response) => answerMonitoring(request, response, api().monitoring),
       config.corsOrigins ?? [],
+      api().plainHttp.serve,
     );
     this.#gateway.emit('connection', socket);
     // The port has paused the socket to look at its first bytes.

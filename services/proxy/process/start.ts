@@ -41,6 +41,7 @@ import { createEndpoints, type Endpoint } from './api/dispatch.js';
 import { apiError } from './api/errors.js';
 import { CallMetrics } from './api/call-metrics.js';
 import type { MonitoringDependencies } from './api/gateway/monitoring.js';
+import { PlainHttp } from './api/http/server.js';
 import { CutOffCalls } from './api/cut-off-calls.js';
 import { Upstream } from './api/upstream.js';
 import type { Backend, BackendServices, BackendStatus } from './backend.js';
@@ -114,6 +115,7 @@ export class RunningProxy {
   readonly #upstream: Upstream;
   readonly #services: BackendServices;
   readonly #endpoints: readonly Endpoint[];
+  readonly #plainHttp: PlainHttp;
   readonly #envelopeStreams: EnvelopeStreams;
   readonly #watchStreams = new WatchStreams();
   readonly #cutOff = new CutOffCalls(() => void this.#watchStreams.stop());
@@ -166,7 +168,11 @@ export class RunningProxy {
       identity: this.#tlsIdentities.server,
       connectionLimits: this.#connectionLimits.clients,
       memory: this.#clientMemory,
-      api: () => ({ endpoints: this.#endpoints, monitoring: this.#monitoring }),
+      api: () => ({
+        endpoints: this.#endpoints,
+        monitoring: this.#monitoring,
+        plainHttp: this.#plainHttp,
+      }),
     });
 
     // 2. The back end, and then the router, whose settings depend on the back end.
@@ -188,7 +194,13 @@ export class RunningProxy {
     this.#monitoring = this.#createMonitoring(this.#services);
     this.#endpoints = this.#createEndpoints(this.#services, this.#monitoring.metrics);
 
-    // 4. The ways in for clients: envelope streams, the dashboard and gRPC.
+    // 4. The ways in for clients: plain HTTP, envelope streams, the dashboard and gRPC.
+    this.#plainHttp = new PlainHttp({
+      config,
+      endpoints: this.#endpoints,
+      cluster: this.#services.cluster,
+      limits: this.#clientPort.server.requestLimits,
+    });
     this.#envelopeStreams = new EnvelopeStreams(this.#clientPort.server, {
       welcome: () => this.#welcome(),
       toRouter,
@@ -277,6 +289,8 @@ export class RunningProxy {
     this.#stopWatchingReadiness?.();
     this.#setServing(false);
 
+    // The last reads of the long polls begin here, so that the shutdown still accepts them.
+    this.#plainHttp.stop();
     this.#shutdown.begin(performance.now());
     while (!this.#shutdown.isClosed) {
       await sleep(SHUTDOWN_TICK_MS);

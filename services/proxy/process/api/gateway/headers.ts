@@ -3,6 +3,9 @@
  * timeout. This module also decides which web pages may call the API (CORS).
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { tokenIn, type KnownCaller } from '#runtime/rpc/caller.js';
+import { peerOf } from '#runtime/rpc/limits/port-memory.js';
+import { callerNames } from '#runtime/tls/index.js';
 import { MS_PER_TIMEOUT_UNIT } from '#runtime/rpc/http2/headers.js';
 import { TIMER_MS_MAX } from '#runtime/timers/timers.js';
 import { apiError } from '../errors.js';
@@ -23,10 +26,25 @@ export function readMetadata(
 }
 
 /** Returns the value of the header with the token, or an empty string if there is no such header. */
-export function readAuthorization(request: Pick<IncomingMessage, 'headers'>): string {
+function readAuthorization(request: Pick<IncomingMessage, 'headers'>): string {
   const token =
     request.headers[`${METADATA_PREFIX}token`] ?? readMetadata(request, 'authorization')[0];
   return String(token ?? '');
+}
+
+/** Returns who sends the request. `origins` is the setting CORS. */
+export function identifyCaller(request: IncomingMessage, origins: readonly string[]): KnownCaller {
+  const { socket } = request;
+  const authorization = readAuthorization(request);
+  const name = callerNames(socket)?.name;
+  return {
+    // A token must be printable ASCII, because it may go into gRPC metadata. Every valid token is printable ASCII.
+    token: /^[ -~]+$/.test(authorization) ? tokenIn(authorization) : undefined,
+    address: String(socket.remoteAddress),
+    connection: peerOf(socket),
+    // An empty name keeps a web page of an unlisted origin from logging in with the browser's certificate.
+    certificate: name === undefined || usesBrowserLogin(request, origins) ? name : '',
+  };
 }
 
 /**
@@ -59,10 +77,10 @@ export function checkOrigin(
 }
 
 /**
- * Whether the client's certificate counts as a login. A browser presents its certificate for any page, so the page's
- * origin must be listed by name. The wildcard `*` is not enough.
+ * Whether the client's certificate or password counts as a login. A browser sends both by itself, for any page. So the
+ * page's origin must be listed by name, and the wildcard `*` is not enough.
  */
-export function usesCertificate(
+export function usesBrowserLogin(
   { headers: { origin } }: IncomingMessage,
   origins: readonly string[],
 ): boolean {

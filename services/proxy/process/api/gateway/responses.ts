@@ -4,13 +4,20 @@
  */
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { status } from '@grpc/grpc-js';
+import { ERRORS, type ErrorCode } from '#core/api/errors.js';
 import { CODE_TRAILER, OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
 import type { ApiFailure } from '../errors.js';
-import { countUnsent, type PortMemory } from '#runtime/rpc/limits/port-memory.js';
+import { CALL_BYTES, countUnsent, type PortMemory } from '#runtime/rpc/limits/port-memory.js';
 
 export interface Failure extends ApiFailure {
   /** The HTTP status. The default is the HTTP status that etcd uses for the gRPC `status`. */
   readonly httpStatus?: number;
+}
+
+/** Creates an error of the gateway itself, with its own text and HTTP status. */
+export function createRefusal(code: ErrorCode, message: string, httpStatus: number): Failure {
+  const { status, outcome } = ERRORS[code];
+  return { status, outcome, code, message, httpStatus };
 }
 
 /** The HTTP status for each gRPC status, as in etcd's gateway. All other gRPC statuses get 500. */
@@ -38,7 +45,7 @@ const CHUNK_BYTES = 64 * 1024;
 const CLOSE_DELAY_MS = 1_000;
 
 /** Where a call writes its responses: an HTTP response, or a WebSocket. */
-export type Output = Pick<GatewayResponse, keyof GatewayResponse>;
+export type Output = Omit<GatewayResponse, 'sendBody'>;
 
 /** Writes one HTTP response. Writes after its end are ignored. */
 export class GatewayResponse {
@@ -55,17 +62,29 @@ export class GatewayResponse {
   send(text: string, httpStatus = 200, headers: OutgoingHttpHeaders = JSON_HEADERS): void {
     if (this.#response.headersSent) return;
     this.#response.writeHead(httpStatus, { ...headers, 'content-length': Buffer.byteLength(text) });
-    this.#end(text);
+    this.sendBody(text);
+  }
+
+  /** Sends the whole body, after the caller has written the head. */
+  sendBody(body: string | Uint8Array): void {
+    // The memory of the call covers a short body.
+    if (body.length <= CALL_BYTES && this.#response.req.complete) {
+      this.#isEnded = true;
+      this.#response.end(body);
+    } else this.#end(body);
   }
 
   /**
    * Sends a long response to a unary call. Takes the next chunk only when the client has room, and lets other calls
    * run in between.
    */
-  async sendInChunks(chunks: Iterable<string>): Promise<void> {
+  async sendInChunks(
+    chunks: Iterable<string>,
+    headers: OutgoingHttpHeaders = JSON_HEADERS,
+  ): Promise<void> {
     const response = this.#response;
     if (response.headersSent) return;
-    response.writeHead(200, JSON_HEADERS);
+    response.writeHead(200, headers);
     try {
       const write = (text: string, done: () => void): void => this.#write(Buffer.from(text), done);
       this.#end(await writeChunks(chunks, write));
@@ -126,10 +145,10 @@ export class GatewayResponse {
     this.#end(`${JSON.stringify({ error: toErrorBody(failure) })}\n`);
   }
 
-  #end(text: string): void {
+  #end(body: string | Uint8Array): void {
     const response = this.#response;
     const { req: request } = response;
-    this.#write(Buffer.from(text), () => {
+    this.#write(typeof body === 'string' ? Buffer.from(body) : body, () => {
       response.end(() => {
         if (request.complete) return;
         setTimeout(() => request.complete || request.socket.destroy(), CLOSE_DELAY_MS).unref();
@@ -138,7 +157,7 @@ export class GatewayResponse {
     this.#isEnded = true;
   }
 
-  #write(bytes: Buffer, onSent: () => void): void {
+  #write(bytes: Uint8Array, onSent: () => void): void {
     if (this.#isEnded) return;
     const response = this.#response;
     const writeFrom = (start: number): void => {

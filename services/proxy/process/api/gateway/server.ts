@@ -2,34 +2,46 @@
  * etcd's JSON gateway: the same methods over HTTP/1.1 on the same port, for clients without gRPC, such as Patroni. The
  * messages are those of proto/etcd as JSON: bytes in base64, 64-bit numbers as text, names as in the .proto files.
  */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import {
+  createServer,
+  type IncomingMessage,
+  type RequestListener,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
 import type { Socket } from 'node:net';
 import { WebSocketServer } from 'ws';
 import type { GrpcServer } from '#runtime/rpc/server/grpc-server.js';
 import { answerAfterHalfClose, cancelAtHalfClose } from '#runtime/telemetry/half-close.js';
 import { guardedHttp, HTTP_OPTIONS, send } from '#runtime/telemetry/index.js';
 import type { Endpoint } from '../dispatch.js';
-import { answerCall, createRefusal } from './calls.js';
+import { answerCall } from './calls.js';
 import { addCorsHeaders, checkOrigin } from './headers.js';
-import { GatewayResponse } from './responses.js';
+import { createRefusal, GatewayResponse } from './responses.js';
 import { answerWebSocket, restrictUpgrades } from './websocket.js';
 
 /**
  * Creates the HTTP server. The server does not listen: the client port passes connections to the server with
  * `emit('connection', socket)`, and both share the port's limits. `handleOtherPath` answers the paths outside /v3/, and
- * returns false for unknown paths. `origins` lists the web pages that may call the API.
+ * returns false for unknown paths. `origins` lists the web pages that may call the API. `servePlain` answers
+ * the paths below /v1/ (../http/).
  */
 export function createJsonGateway(
   endpoints: readonly Endpoint[],
   { requestLimits: limits, messageBytesMax }: Pick<GrpcServer, 'requestLimits' | 'messageBytesMax'>,
   handleOtherPath: (request: IncomingMessage, response: ServerResponse) => boolean,
   origins: readonly string[] = [],
+  servePlain?: RequestListener,
 ): Server {
   const byPath = new Map<string, Endpoint>(
     endpoints.flatMap((each) => (each.method.http ?? []).map((path) => [`/v3/${path}`, each])),
   );
   const sharedSettings = { limits, bodyBytesMax: messageBytesMax, origins };
   const handleRequest = (request: IncomingMessage, response: ServerResponse): void => {
+    if (servePlain !== undefined && isPlain(request)) {
+      servePlain(request, response);
+      return;
+    }
     const path = normalizePath(request);
     const endpoint = byPath.get(path);
     const output = new GatewayResponse(response, limits);
@@ -57,6 +69,11 @@ export function createJsonGateway(
   const listener = guardedHttp('the JSON gateway', handleRequest, limits.memory);
   const server = createServer(options, listener);
   server.on('connection', keepPauses);
+  server.on('checkContinue', (request, response) => {
+    // Plain HTTP asks for a body only after it has checked the head.
+    if (!isPlain(request)) response.writeContinue();
+    listener(request, response);
+  });
   answerAfterHalfClose(server);
   const webSockets = new WebSocketServer({
     noServer: true,
@@ -89,6 +106,8 @@ function keepPauses(socket: Socket): void {
     if (socket.isPaused()) socket.emit('pause');
   });
 }
+
+const isPlain = ({ url = '' }: IncomingMessage): boolean => url.startsWith('/v1/');
 
 /** Returns the path without its query. The prefix /v3beta, which clients of etcd 3.3 use, becomes /v3. */
 function normalizePath({ url = '' }: IncomingMessage): string {

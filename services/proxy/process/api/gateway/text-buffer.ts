@@ -11,21 +11,28 @@ export class TextBuffer {
   length = 0;
   #bytes = EMPTY;
 
-  add(part: string): void {
+  add(part: string | Buffer): void {
     const needed = this.length + part.length;
     if (needed > this.#bytes.length) {
       const larger = Buffer.allocUnsafe(Math.max(needed, Math.ceil(GROWTH_FACTOR * this.length)));
       this.#bytes.copy(larger, 0, 0, this.length);
       this.#bytes = larger;
     }
-    this.length += this.#bytes.write(part, this.length, 'latin1');
+    this.length +=
+      typeof part === 'string'
+        ? this.#bytes.write(part, this.length, 'latin1')
+        : part.copy(this.#bytes, this.length);
   }
 
   /** Returns the text, and empties the buffer. */
   take(): string {
-    const text = this.#bytes.toString('latin1', 0, this.length);
+    return this.takeBytes().toString('latin1');
+  }
+
+  takeBytes(): Buffer {
+    const bytes = this.#bytes.subarray(0, this.length);
     this.clear();
-    return text;
+    return bytes;
   }
 
   clear(): void {

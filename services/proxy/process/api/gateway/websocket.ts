@@ -7,7 +7,8 @@ import { Readable } from 'node:stream';
 import type { WebSocket } from 'ws';
 import { guardListeners, requestErrors } from '#runtime/rpc/request-errors.js';
 import { findSlot } from '#runtime/rpc/limits/connection-limit.js';
-import { answerCall, createCallMemory, type Exchange } from './calls.js';
+import { answerCall, type Exchange } from './calls.js';
+import { createCallMemory } from './request-reader.js';
 import { RESULT_START, toErrorBody, writeChunks, type Output } from './responses.js';
 import { countUnsent } from '#runtime/rpc/limits/port-memory.js';
 import { countHttpCall } from '#runtime/telemetry/index.js';
@@ -78,7 +79,7 @@ export function answerWebSocket(socket: WebSocket, handshake: Handshake): void {
  * Counts a partly received message toward the memory limit. Call the returned function when the message is complete.
  */
 function trackPartialMessage(socket: WebSocket, handshake: Handshake): () => void {
-  const memory = createCallMemory(handshake, () => socket.terminate());
+  const memory = createCallMemory(handshake, handshake.endpoint.method, () => socket.terminate());
   let bytes = 0;
   let lastChunkBytes = 0;
   handshake.request.socket.prependListener('data', ({ length }: Buffer) => {

@@ -1,0 +1,52 @@
+import { IncomingMessage } from 'node:http';
+import { Socket } from 'node:net';
+import { BrowserGuard, type BrowserConfig } from './browsers.js';
+
+const DEFAULTS: BrowserConfig = {
+  corsOrigins: null,
+  apiHosts: null,
+  endpoints: null,
+  host: '127.0.0.1',
+  port: 2379,
+};
+
+function isAllowed(config: Partial<BrowserConfig>, headers: Record<string, string>): boolean {
+  const guard = new BrowserGuard({ ...DEFAULTS, ...config });
+  const request = Object.assign(new IncomingMessage(new Socket()), { headers });
+  // The guard remembers a host, which must not change its next answer.
+  const [first, second] = [guard.check(request), guard.check(request)];
+  expect(second).toBe(first);
+  return first === null;
+}
+
+test('the names of PROXY_ENDPOINTS are allowed on any port, and no name below them', () => {
+  const config = { endpoints: ['Proxy.example:2379'] };
+  expect(isAllowed(config, { host: 'proxy.example:80' })).toBe(true);
+  for (const host of [
+    'a.proxy.example',
+    'localhost.',
+    '-.example:1',
+    'proxy.example:1.evil.example',
+  ])
+    expect(isAllowed(config, { host })).toBe(false);
+});
+
+test('an allowed origin does not excuse a foreign name', () => {
+  expect(
+    isAllowed({ corsOrigins: ['*'] }, { host: 'evil.example', origin: 'http://evil.example' }),
+  ).toBe(false);
+});
+
+test.each([
+  [null, 'none', true],
+  [null, 'same-site', false],
+  [['https://app'], 'same-origin', true],
+  [['https://other'], 'same-origin', false],
+  [['*'], 'same-origin', true],
+  [['*'], 'cross-site', false],
+])(
+  'with CORS=%j, a GET without an origin from the site %s is allowed: %s',
+  (corsOrigins, site, expected) => {
+    expect(isAllowed({ corsOrigins }, { host: 'app', 'sec-fetch-site': site })).toBe(expected);
+  },
+);

@@ -1,0 +1,93 @@
+/**
+ * Keeps web pages away from the keys. The header `Origin` is not enough for that, because a browser leaves it out of
+ * most GET requests:
+ * - A page can give its own name the address of the proxy (DNS rebinding). So without TLS, `Host` must be a name that
+ *   no stranger controls. With TLS, the browser refuses the proxy's certificate under such a name.
+ * - A page can load a value as a script, a picture or a frame, with the login that the browser remembers. Over TLS and
+ *   loopback, a browser marks such a request with `Sec-Fetch-Site`. Elsewhere, `INERT_HEADERS` hide the answer.
+ */
+import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
+import { isIP } from 'node:net';
+import { listAdvertised, type ProxyConfig } from '#runtime/config/index.js';
+import { hostOf } from '#runtime/text/addresses.js';
+import { callerNames } from '#runtime/tls/index.js';
+import { checkOrigin } from '../gateway/headers.js';
+import { quote } from './parameters.js';
+
+export type BrowserConfig = Pick<
+  ProxyConfig,
+  'corsOrigins' | 'apiHosts' | 'endpoints' | 'host' | 'port'
+>;
+
+/** No answer is cached, run, shown as a page, or embedded in one. */
+const INERT_HEADERS = {
+  'cache-control': 'no-store',
+  'x-content-type-options': 'nosniff',
+  'cross-origin-resource-policy': 'same-origin',
+  'content-security-policy': "sandbox; frame-ancestors 'none'",
+};
+
+const PREFLIGHT_HEADERS = {
+  'access-control-allow-methods': 'GET, HEAD, PUT, POST, DELETE',
+  'access-control-allow-headers':
+    'authorization, content-type, if-match, if-none-match, relevo-request-id',
+  'access-control-max-age': '600',
+};
+const EXPOSED_HEADERS = 'etag, link, relevo-code, relevo-deadline, relevo-outcome, relevo-revision';
+
+const normalize = (name: string): string => name.toLowerCase().replace(/\.$/, '');
+
+export class BrowserGuard {
+  /** The setting CORS. */
+  readonly origins: readonly string[];
+  readonly #names: ReadonlySet<string>;
+  /** The last header `Host` that was allowed. Most requests have the same. */
+  #allowedHost = '';
+
+  constructor(config: BrowserConfig) {
+    this.origins = config.corsOrigins ?? [];
+    const advertised = listAdvertised(config, config.port).map(hostOf);
+    this.#names = new Set([...advertised, ...(config.apiHosts ?? [])].map(normalize));
+  }
+
+  /** Returns why the request is refused, or null. */
+  check(request: IncomingMessage): string | null {
+    return (
+      this.#checkHost(request) ?? checkOrigin(request, this.origins) ?? this.#checkSite(request)
+    );
+  }
+
+  /** Returns the headers that each answer to this request has. */
+  headersFor({ headers: { origin }, method }: IncomingMessage): OutgoingHttpHeaders {
+    if (origin === undefined) return INERT_HEADERS;
+    const allowed = this.origins.includes('*') ? '*' : origin;
+    if (!this.origins.includes(allowed)) return INERT_HEADERS;
+    return {
+      ...INERT_HEADERS,
+      'access-control-allow-origin': allowed,
+      'access-control-expose-headers': EXPOSED_HEADERS,
+      ...(method === 'OPTIONS' && PREFLIGHT_HEADERS),
+    };
+  }
+
+  #checkHost({ headers: { host = '' }, socket }: IncomingMessage): string | null {
+    const hasTls = callerNames(socket) !== undefined;
+    if (host === this.#allowedHost || hasTls) return null;
+    const name = hostOf(host);
+    if (name.includes('.') && isIP(name) === 0 && !this.#names.has(normalize(name)))
+      return `a web page could have given the name ${quote(name)} to this proxy; if it is yours, add it to API_HOSTS on the proxy`;
+    this.#allowedHost = host;
+    return null;
+  }
+
+  #checkSite({ headers }: IncomingMessage): string | null {
+    const { origin, host = '', 'sec-fetch-site': site } = headers;
+    // With `none`, the user has typed the address.
+    if (origin !== undefined || site === undefined || site === 'none') return null;
+    // Behind a reverse proxy, a page can have the origin of the API.
+    const ownOrigins = ['*', `https://${host}`, `http://${host}`];
+    if (site === 'same-origin' && ownOrigins.some((each) => this.origins.includes(each)))
+      return null;
+    return 'a web page may not load or link to keys; use fetch, and add the origin of the page to CORS on the proxy';
+  }
+}

@@ -1,0 +1,176 @@
+/** Long polls of plain HTTP, and what its clients see of failures. */
+import { wipe } from '../processes.js';
+import { followersOf, leaderOf, ownCluster, sharedCluster, until } from '../fixture.js';
+import { httpClient, metric, untilWatches, type Http } from './client.js';
+
+const OPTIONS = { environment: { QUEUE_TIMEOUT: '3s' } };
+
+async function start() {
+  const fixture = await sharedCluster(OPTIONS);
+  const http = httpClient(fixture.endpoint);
+  await untilWatches(fixture.cluster, 0);
+  return { ...fixture, http, key: `kv/${fixture.prefix}key`, all: `prefix/${fixture.prefix}` };
+}
+
+const poll = (
+  http: Http,
+  path: string,
+  tag: string,
+  wait = '1m',
+  signal = new AbortController().signal,
+) => http(`GET ${path}?wait=${wait}`, { headers: { 'if-none-match': tag }, signal });
+
+test('a poll sees a creation, a change, an expiry, and what happened before it', async () => {
+  const { http, key, all, cluster } = await start();
+  const tags = async () => [(await http(`GET ${key}`)).tag, (await http(`GET ${all}`)).tag];
+  const pollBoth = async ([ofKey = '', ofAll = '']: string[]) =>
+    (await Promise.all([poll(http, key, ofKey), poll(http, all, ofAll)])).map(({ status, text }) =>
+      status === 404 ? 'missing' : text.replace(/".*":/, ''),
+    );
+
+  for (const [line, body, expected] of [
+    [`PUT ${key}`, 'new', ['new', '{"new"}\n']],
+    [`PUT ${key}`, 'new', ['new', '{"new"}\n']],
+    [`POST ${key}?ttl=1ms`, '', ['missing', '{}\n']],
+  ] as const) {
+    const before = await tags();
+    const waiting = pollBoth(before);
+    await untilWatches(cluster, 2);
+    await http(line, { body });
+    expect(await waiting).toEqual(expected);
+    expect(await pollBoth(before)).toEqual(expected);
+    await untilWatches(cluster, 0);
+  }
+});
+
+test('without a change of its own keys, a poll ends with 304 after its time', async () => {
+  const { http, key, all, prefix } = await start();
+  const { tag } = await http(`GET ${all}`);
+  const startedAt = performance.now();
+  const polls = Promise.all([poll(http, key, '"0"', '300ms'), poll(http, all, tag, '300ms')]);
+  await http(`PUT kv/other-${prefix}`);
+  expect(await polls).toMatchObject([
+    { status: 304, tag: '"0"' },
+    { status: 304, tag },
+  ]);
+  expect(performance.now() - startedAt).toBeGreaterThanOrEqual(300);
+});
+
+test('equal polls share a watch, which ends when the last caller leaves', async () => {
+  const { http, key, cluster } = await start();
+  const { tag } = await http(`PUT ${key}`, { body: Buffer.alloc(100_000) });
+  const countReads = () => metric(cluster, /^grpc_server_handled_total.*"Range"/);
+  const open = async (signals: AbortSignal[]) => {
+    const before = await countReads();
+    const polls = signals.map((signal) =>
+      poll(http, key, tag, '1m', signal).then(
+        ({ text }) => text,
+        () => 'left',
+      ),
+    );
+    await until('all polls wait', async () => (await countReads()) === before + signals.length);
+    await untilWatches(cluster, 1);
+    return polls;
+  };
+
+  const all = new AbortController();
+  const leaving = await open([all.signal, all.signal]);
+  all.abort();
+  await Promise.all(leaving);
+  await untilWatches(cluster, 0);
+
+  const [first, others] = [new AbortController(), new AbortController()];
+  const [left] = await open([first.signal]);
+  const staying = await open([others.signal, others.signal]);
+  first.abort();
+  expect(await left).toBe('left');
+  const before = await countReads();
+  await http(`PUT ${key}`, { body: 'changed' });
+  expect(await Promise.all(staying)).toEqual(['changed', 'changed']);
+  expect(await countReads()).toBe(before + 1);
+});
+
+test('a failover fails no request, counts each once, and keeps the polls', async () => {
+  const { http, key, cluster } = await start();
+  const polls = [1, 2].map((each) => poll(http, `${key}/${each}`, '"0"'));
+  await untilWatches(cluster, 2);
+  const sums: number[] = [];
+  let isOver = false;
+  const count = async (): Promise<void> => {
+    while (!isOver) sums.push(Number((await http(`POST ${key}?add=1`)).text));
+  };
+  const counting = Promise.all([count(), count(), count(), count()]);
+  // Each node dies once, also those with the watches.
+  for (const name of [await leaderOf(cluster), ...(await followersOf(cluster))]) {
+    const before = sums.length;
+    await cluster.kill(name);
+    await until('the writes go on', () => sums.length > before + 20);
+    await cluster.start(name);
+    await cluster.waitUntilReady();
+  }
+  isOver = true;
+  await counting;
+  expect(sums.sort((a, b) => a - b)).toEqual(sums.map((_, at) => at + 1));
+
+  for (const each of [1, 2]) await http(`PUT ${key}/${each}`, { body: 'there' });
+  expect(await Promise.all(polls)).toMatchObject([{ text: 'there' }, { text: 'there' }]);
+});
+
+test('a stopping proxy answers its polls, and their tags hold after its start', async () => {
+  const { http, key, all, cluster } = await start();
+  await http(`PUT ${key}`);
+  const { tag } = await http(`GET ${all}`);
+  const polls = Promise.all([poll(http, `${key}-missing`, '"0"'), poll(http, all, tag)]);
+  await untilWatches(cluster, 2);
+  await cluster.stop('proxy');
+  expect(await polls).toMatchObject([{ status: 304 }, { status: 304, tag }]);
+
+  await cluster.start('proxy');
+  await until('the proxy listens', () =>
+    http('GET openapi.json').then(
+      () => true,
+      () => false,
+    ),
+  );
+  expect((await poll(http, all, tag, '10ms')).status).toBe(304);
+});
+
+test('without a majority, only a request that did nothing gets a status that clients repeat', async () => {
+  const { http, key, cluster } = await ownCluster({
+    nodes: 2,
+    environment: { QUEUE_TIMEOUT: '1s', REQUEST_TIMEOUT: '2s' },
+    electionTimeout: '3000-4000ms',
+  }).then((fixture) => ({ ...fixture, http: httpClient(fixture.endpoint), key: 'kv/key' }));
+  await http(`PUT ${key}`, { body: '0' });
+  const [leader, [follower = '']] = [await leaderOf(cluster), await followersOf(cluster)];
+  cluster.pause(follower);
+  expect(await http(`POST ${key}?add=1`)).toMatchObject({
+    status: 520,
+    headers: { 'relevo-outcome': 'unknown' },
+  });
+
+  await cluster.kill(leader);
+  await cluster.kill(follower);
+  await until('the proxy has no leader', async () => (await cluster.leader()) === null);
+  const replies = await Promise.all([http(`POST ${key}?add=1`), poll(http, key, '"1"')]);
+  for (const reply of replies)
+    expect(reply).toMatchObject({ status: 503, headers: { 'relevo-outcome': 'not-done' } });
+});
+
+test('a poll does not wait for the revisions of a wiped cluster', async () => {
+  const { endpoint, cluster } = await ownCluster({ nodes: 1 });
+  const http = httpClient(endpoint);
+  await http('PUT kv/a', { body: 'old' });
+  const { tag } = await http('GET prefix/');
+  const waiting = poll(http, 'kv/missing', '"0"');
+  await untilWatches(cluster, 1);
+
+  const name = await leaderOf(cluster);
+  await cluster.kill(name);
+  wipe(cluster.node(name));
+  await cluster.start(name);
+  expect((await waiting).status).toBe(404);
+  // The new key has the revision of the old one.
+  await http('PUT kv/a', { body: 'new' });
+  expect((await poll(http, 'prefix/', tag)).text).toBe('{"a":"new"}\n');
+});

@@ -29,10 +29,10 @@ export function TokenTab() {
   return (
     <div class="tab">
       <TokenForm isMade={isMade} />
-      {isMade && <TokenSetup />}
       {about?.isPictureOpen === true && !about.seesCluster && (
         <LoginForm note={t('Without the token, root can see the cluster, but not its keys.')} />
       )}
+      {isMade && <TokenSetup />}
     </div>
   );
 }

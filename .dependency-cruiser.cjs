@@ -51,7 +51,7 @@ const LAYERS = {
   'services/archiver': [`${BASE}|services/backup|library`, 'The command starts the archiver.'],
   'services/backup': [`${BASE}|library`, 'Both the command and the archiver make backups.'],
   library: [
-    `${BASICS}|${API}|runtime/(rpc|text|timers|tls)`,
+    `${BASICS}|${API}|runtime/(folders|rpc|text|timers|tls)`,
     'The library is embedded in other programs: it brings the protocol and nothing else.',
   ],
 

@@ -6,6 +6,7 @@
 import { inspect } from 'node:util';
 import { KEY_IN_USE } from '#core/api/errors.js';
 import { quoteText } from '#core/text/safe-text.js';
+import { readQueue, selectCandidates } from './candidate-queue.js';
 import type { ClientLocks } from './client-locks.js';
 import type { Deadline } from './deadline.js';
 import { hasCode, RelevoError } from './error.js';
@@ -70,23 +71,20 @@ export const isTransient = (error: unknown): boolean =>
   error.outcome !== 'refused' &&
   !['not-owner', 'malformed'].includes(error.code);
 
-/** Selects the keys of all candidates. Throws a `TypeError` for an invalid name. */
-export function selectCandidates(name: string): { readonly prefix: string } {
-  const given: unknown = name;
-  if (typeof given === 'string' && given !== '') return { prefix: `${given}/` };
-  throw new TypeError('the name of a lock or an election has to be text, and not empty');
-}
-
-/** Resolves when a selected key changes after `revision`, that revision is compacted, or the watch is ended. */
+/**
+ * Resolves when a selected key that `matters` changes after `revision`, that revision is compacted, or the watch is
+ * ended.
+ */
 export async function waitForChange(
   keys: Pick<Keys, 'watch'>,
   selector: KeySelector,
   revision: number,
   signal: AbortSignal,
+  matters: (key: Buffer) => boolean = () => true,
 ): Promise<void> {
   try {
     for await (const { changes } of keys.watch(selector, { from: revision + 1, signal })) {
-      if (changes.length > 0) return;
+      if (changes.some(({ key }) => matters(key))) return;
     }
   } catch (error) {
     if (!hasCode(error, 'revision-compacted')) throw error;
@@ -265,14 +263,10 @@ export class Candidate implements Ownership {
    */
   async #becomeOldest(shouldWait: boolean): Promise<boolean> {
     const { keys, name } = this.#candidacy;
-    const newestTwo = { sortBy: 'createRevision', descending: true, limit: 2 } as const;
+    const newestTwo = { descending: true, limit: 2, maxCreateRevision: this.#revision };
     for (;;) {
       const options = this.#deadline.cancellingOptions(this.signal);
-      const { pairs, revision } = await keys.range(selectCandidates(name), {
-        ...options,
-        ...newestTwo,
-        maxCreateRevision: this.#revision,
-      });
+      const { pairs, revision } = await readQueue(keys, name, newestTwo, options);
 
       // The range goes backwards from this candidate's revision, so its own key comes first.
       const [own, predecessor] = pairs;

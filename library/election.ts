@@ -6,9 +6,10 @@ import { quoteText } from '#core/text/safe-text.js';
 import { checkArguments } from './argument-checks.js';
 import { RelevoError } from './error.js';
 import type { Leases } from './leases.js';
-import { selectCandidates, waitForChange, type Ownership } from './candidate.js';
+import { waitForChange, type Ownership } from './candidate.js';
+import { isInQueue, OLDEST, readQueue, selectCandidates } from './candidate-queue.js';
 import type { ClientLocks } from './client-locks.js';
-import { OLDEST, acquire, type LockOptions } from './ownership.js';
+import { acquire, type LockOptions } from './ownership.js';
 import { copyData } from './requests.js';
 import { ELECTION_SIGNATURES } from './signatures.js';
 import type { CallOptions, Data, Keys, Pair } from './types.js';
@@ -32,7 +33,7 @@ export class Election {
     checkArguments(this.prototype, ELECTION_SIGNATURES);
   }
 
-  /** The keys of the candidates begin with this name and a slash. */
+  /** The keys of the candidates begin with this name and a slash, and have no further slash. */
   readonly name: string;
   readonly #keys: Keys;
   readonly #leases: Leases;
@@ -90,10 +91,8 @@ export class Election {
    * @throws Only the {@link RelevoError | errors of every call}.
    */
   async leader(options: CallOptions = {}): Promise<Pair | null> {
-    const { pairs } = await this.#keys.range(selectCandidates(this.name), {
-      ...options,
-      ...OLDEST,
-    });
+    const { timeoutMs = this.#locks.calls.timeoutMs } = options;
+    const { pairs } = await readQueue(this.#keys, this.name, OLDEST, { ...options, timeoutMs });
     return pairs[0] ?? null;
   }
 
@@ -113,22 +112,20 @@ export class Election {
   async *observe(options: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<Pair | null, void> {
     const { signal = new AbortController().signal } = options;
     const candidates = selectCandidates(this.name);
+    const isCandidate = (key: Buffer): boolean => isInQueue(this.name, key);
     // After `close`, a new observer must throw, like a new watch.
     const wasOpenAtStart = !this.#locks.isClosed;
     try {
       let lastFingerprint: string | null = null;
       while (true) {
-        const { pairs, revision } = await this.#keys.range(candidates, {
-          ...OLDEST,
-          signal,
-        });
+        const { pairs, revision } = await readQueue(this.#keys, this.name, OLDEST, { signal });
         const [leader = null] = pairs;
         const fingerprint = leader === null ? 'nobody' : `${leader.lease} ${leader.modRevision}`;
         const selector = leader === null ? candidates : { key: leader.key };
         // After a yield the loop reads again before it watches: the caller may have paused for so long that `revision`
         // is no longer valid, for example across a restore of the cluster.
         if (fingerprint !== lastFingerprint) yield leader;
-        else await waitForChange(this.#keys, selector, revision, signal);
+        else await waitForChange(this.#keys, selector, revision, signal, isCandidate);
         lastFingerprint = fingerprint;
       }
     } catch (error) {

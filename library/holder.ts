@@ -13,18 +13,16 @@ export const isCandidate = ({ keyText, lease }: Pair): boolean =>
   lease !== 0 && [16, 10].some((base) => keyText.endsWith(lease.toString(base)));
 
 /**
- * Says why `pair`, a key below `name/`, blocks the lock or election `name`. The text has the form `REASON` or
+ * Says why `pair`, a key directly below `name/`, blocks the lock or election `name`. The text has the form `REASON` or
  * `REASON; ADVICE`, and is safe for a terminal.
  */
 export function describeHolder(name: string, pair: Pair): string {
   const { keyText, value, lease } = pair;
-  const blocks = `blocks ${quoteText(name)}, because each key below ${quoteText(`${name}/`)} counts as a candidate`;
+  const blocks = `blocks ${quoteText(name)}, because each key directly below ${quoteText(`${name}/`)} counts as a candidate`;
   if (!isCandidate(pair))
     return `the key ${quoteText(keyText)} ${blocks}; choose another name, such as locks/${name}`;
   // etcd's clients leave the value empty.
   const holderName = decodeUtf8(value) ?? '';
   const holder = holderName === '' ? `the client with the lease ${lease}` : quoteText(holderName);
-  const held = keyText.slice(0, keyText.lastIndexOf('/'));
-  if (held === name) return `${holder} holds ${quoteText(name)}`;
-  return `${holder} holds ${quoteText(held)}, which ${blocks}; to keep them apart, use a name such as ${name}/main`;
+  return `${holder} holds ${quoteText(name)}`;
 }

@@ -225,14 +225,14 @@ export abstract class Keyspace {
   /**
    * Resolves when this program holds the lock. Waiters, including etcd's clients, get the lock in order of arrival. The
    * lock is not reentrant: a second call waits until the first caller releases the lock. A lock with a longer name,
-   * such as `name/part`, makes this one wait. The lock's key has the value `HOST pid 1234`.
+   * such as `name/part`, is independent. The lock's key has the value `HOST pid 1234`.
    *
    * By default, the wait has no limit and outlives an outage, but it fails like any call if the client has never
    * connected. If this program dies, the lock ends after `ttl` seconds (default 10).
    *
-   * @throws `timeout` after `timeoutMs`; the message names the holder. `key-in-use` if an ordinary key begins with
-   * `name/`, because that key would block the lock. `not-owner` if somebody deletes this waiter's key. `no-space` if
-   * the store is full.
+   * @throws `timeout` after `timeoutMs`; the message names the holder. `key-in-use` if an ordinary key is directly
+   * below `name/`, because that key would block the lock. `not-owner` if somebody deletes this waiter's key.
+   * `no-space` if the store is full.
    * @example
    * ```ts
    * const lock = await relevo.lock('report', { timeoutMs: 60_000 });

@@ -1,9 +1,13 @@
 /** Locks and elections of the library. */
 import { once } from 'node:events';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
+import { jest } from '@jest/globals';
 import { METHODS } from '#core/api/methods.js';
 import { MemoryNode } from '#services/client/cli/testing/memory-node.js';
 import { withSteppedClock } from '#services/client/cli/testing/stepped-clock.js';
+import { callMethod } from './call-method.js';
+import { Calls } from './calls.js';
+import { OLDEST, readQueue } from './candidate-queue.js';
 import { Relevo, type Ownership } from './index.js';
 
 let node: MemoryNode;
@@ -241,6 +245,98 @@ test('an election shows each leader, its values, and when there is none', async 
   expect(await next()).toBeNull();
   stop.abort();
   expect(await next()).toBeUndefined();
+});
+
+describe('a longer name', () => {
+  /** Each transaction's keys have one age, and each key has a folder of its own. */
+  async function putNested(count: number): Promise<void> {
+    for (let first = 0; first < count; first += 100) {
+      const keys = Array.from({ length: 100 }, (_, at) => `job/${first + at}/x`);
+      await relevo.txn({ success: keys.map((key) => ({ kind: 'put', key, value: '' })) });
+    }
+  }
+
+  test.each(['job', 'a/año', 'job/'])(
+    'does not block %s, which still has one owner',
+    async (name) => {
+      const shop = relevo.namespace('shop/');
+      await shop.lock(`${name}/cron`);
+      await shop.put(`${name}/folder/`, '');
+      const held = await shop.lock(name);
+      await shop.lock(`${name}/mail`);
+      expect(await shop.tryLock(name)).toBeNull();
+      const next = shop.lock(name, () => 'won');
+      await held.release();
+      expect(await next).toBe('won');
+    },
+  );
+
+  test('hides neither the owner nor an ordinary key behind several pages', async () => {
+    const held = await relevo.lock('job');
+    await relevo.txn({
+      success: ['job/0/first', 'job/z'].map((key) => ({ kind: 'put', key, value: '' })),
+    });
+    await putNested(4_100);
+    await expect(relevo.tryLock('job')).rejects.toThrow('the key "job/z" blocks "job"');
+    await relevo.delete('job/z');
+    expect(await relevo.tryLock('job')).toBeNull();
+    await held.release();
+    expect(await relevo.tryLock('job')).not.toBeNull();
+  });
+
+  test('is never the leader', async () => {
+    const election = relevo.election('job');
+    await relevo.election('job/cron').campaign('cron');
+    await putNested(100);
+    const observed = election.observe();
+    expect([await election.leader(), (await observed.next()).value]).toEqual([null, null]);
+    const next = observed.next();
+    const { lease } = await election.campaign('ada');
+    expect((await next).value).toMatchObject({ text: 'ada', lease });
+    expect(await election.leader()).toMatchObject({ text: 'ada', lease });
+  });
+
+  test('does not make an observer read again', async () => {
+    const observed = relevo.election('job').observe();
+    await observed.next();
+    const range = jest.spyOn(relevo, 'range');
+    const next = observed.next();
+    for (let round = 0; round < 10; round += 1) await relevo.lock('job/cron', () => undefined);
+    const reads = range.mock.calls.filter(([keys]) => 'prefix' in keys && keys.prefix === 'job/');
+    expect(reads).toHaveLength(1);
+    await relevo.election('job').campaign('ada');
+    expect((await next).value).toMatchObject({ text: 'ada' });
+  });
+
+  /** Reads the queue of `job`, and calls `between` after the first read. */
+  function readWhile(between: () => Promise<unknown>, options = {}) {
+    let reads = 0;
+    const range: Relevo['range'] = async (...request) => {
+      if (++reads === 2) await between();
+      return relevo.range(...request);
+    };
+    return readQueue({ range }, 'job', OLDEST, options);
+  }
+
+  test('does not mix revisions, and begins again after a compaction', async () => {
+    await putNested(100);
+    const { key } = await relevo.lock('job');
+    expect((await readWhile(() => relevo.delete(key))).pairs).toMatchObject([{ keyText: key }]);
+    const calls = new Calls(['memory'], node, 60_000);
+    const compact = async (): Promise<void> => {
+      const { revision } = await relevo.put('job/new', '');
+      await callMethod(calls, 'Compact', { revision }, {}).finally(() => calls.abort());
+    };
+    expect((await readWhile(compact)).pairs).toMatchObject([{ keyText: 'job/new' }]);
+  });
+
+  test('does not stretch the timeout', () =>
+    withSteppedClock(async () => {
+      await putNested(100);
+      await relevo.lock('job');
+      const wait = () => new Promise((resolve) => setTimeout(resolve, 600));
+      await expect(readWhile(wait, { timeoutMs: 500 })).rejects.toMatchObject({ code: 'timeout' });
+    }));
 });
 
 describe('close()', () => {

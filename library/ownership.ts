@@ -5,11 +5,11 @@ import {
   Candidate,
   isTransient,
   NOT_ENTERED,
-  selectCandidates,
   throwIfClosed,
   type Candidacy,
   type Ownership,
 } from './candidate.js';
+import { OLDEST, readQueue, selectCandidates } from './candidate-queue.js';
 import type { ClientLocks } from './client-locks.js';
 import { Deadline } from './deadline.js';
 import { hasCode, RelevoError } from './error.js';
@@ -31,9 +31,6 @@ export interface LockOptions {
  * @interface
  */
 export type HeldLock = Omit<Ownership, 'release' | keyof AsyncDisposable>;
-
-/** With these options, a range of the candidates returns the owner. */
-export const OLDEST = { sortBy: 'createRevision', limit: 1 } as const;
 
 /** A candidate that gives up waits this long for its lease to be revoked. After that, the lease is left to expire. */
 const WITHDRAW_TIMEOUT_MS = 1_000;
@@ -126,8 +123,10 @@ async function withHolder(
   if (!hasCode(error, 'timeout') || revision === NOT_ENTERED || locks.calls.peer === null)
     return error;
 
-  const options = { ...OLDEST, maxCreateRevision: revision - 1, timeoutMs: WITHDRAW_TIMEOUT_MS };
-  const read = await keys.range(selectCandidates(name), options).catch(() => null);
+  const view = { ...OLDEST, maxCreateRevision: revision - 1 };
+  const read = await readQueue(keys, name, view, { timeoutMs: WITHDRAW_TIMEOUT_MS }).catch(
+    () => null,
+  );
   const holder = read?.pairs[0];
   if (holder === undefined) return error;
   return new RelevoError(

@@ -1,10 +1,11 @@
 /**
- * Lists one level of keys, for `relevo ls --folders` and the data browser, so it uses nothing of Node. A folder is
+ * Lists one level of keys, for `relevo ls --folders`, locks and the dashboard, so it uses nothing of Node. A folder is
  * a key prefix that ends with a slash. etcd's API has only ranges, so a folder is listed by reading keys in order,
  * and skipping to the end of each subfolder. The cost thus depends on what is shown, and not on the number of keys.
  */
 
 export const PAGE_ENTRIES = 100;
+const SCAN_KEYS = 2_000;
 /** The limit of a range that only counts its keys. */
 export const COUNT_ONLY = 0;
 
@@ -70,6 +71,22 @@ export async function readFolderPage<Pair extends Keyed>(
     const [counted, rest] = await Promise.all([withFullCount(range, last), read(after)]);
     entries[entries.length - 1] = counted;
     result = rest;
+  }
+}
+
+/** Reads all keys of a folder that are in none of its subfolders. */
+export async function readDirectKeys<Pair extends Keyed>(
+  range: ReadRange<Pair>,
+  prefix: Bytes,
+): Promise<Pair[]> {
+  const direct: Pair[] = [];
+  for (let from = prefix; ;) {
+    const { pairs, count } = await range({ from, to: endOfPrefix(prefix), limit: SCAN_KEYS });
+    direct.push(...pairs.filter(({ key }) => findSubfolder(key, prefix) === null));
+    const last = pairs.at(-1);
+    if (last === undefined || pairs.length >= count) return direct;
+    const subfolder = findSubfolder(last.key, prefix);
+    from = subfolder === null ? `${last.key}\0` : (endOfPrefix(subfolder) ?? '');
   }
 }
 

@@ -84,6 +84,12 @@ export async function showsALock(watched: WatchedPage, other: Other): Promise<vo
   await shows(queue.first(), /blocks.*report\/daily\/b0/);
   await shows(queue.last(), /waits.*lease 160/);
 
+  // Our library names its process, and does not wait for a longer name.
+  await other.put('report/a0', 'web-1 pid 8', String(0xa0));
+  await shows(queue, /holds the lock.*lease 160/);
+  await other.put('report/a0', '', String(0xa0));
+  await shows(queue.first(), /blocks/);
+
   await other.call('lease/revoke', { ID: 0xb0 });
   await shows(queue, /holds the lock.*lease 160/);
   await shows(rowOf(watched, 'a0'), 'holds the lock');

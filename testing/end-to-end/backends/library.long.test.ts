@@ -199,6 +199,16 @@ describe('the library', () =>
       await next.release();
     });
 
+    test('a lock and an election see only their own candidates', async () => {
+      const client = await (await sharedBackend()).connect();
+      await client.lock('web/cron');
+      expect(await client.election('web').leader()).toBeNull();
+      const { lease } = await client.election('web').campaign('ada');
+      await client.lock('web/mail');
+      expect(await client.tryLock('web')).toBeNull();
+      expect(await client.election('web').leader()).toMatchObject({ text: 'ada', lease });
+    });
+
     test('a client that closes frees its lock and its leadership', async () => {
       const { connect } = await sharedBackend();
       const [first, second] = [await connect(), await connect()];

@@ -1,12 +1,13 @@
 /**
  * Shows who holds a lock, and who waits. In etcd's recipe, each candidate writes the key `NAME/LEASE`, with its lease
- * in hexadecimal, and the oldest key below `NAME/` wins.
+ * in hexadecimal, and the oldest key directly below `NAME/` wins.
  * Services register under such keys too, with an address as the value. So a key counts as a lock only if it also has a
  * lock's value. An election looks exactly like such a registry, so it appears as ordinary keys.
  */
 import { formatShortKey, type Bytes } from '../../data/bytes.js';
 import { hexId, type Etcd } from '../../data/etcd.js';
 import { addLease, NO_LEASE, readValue, type Pair } from '../../data/key-store.js';
+import { readLockQueue } from '../../data/lock-queue.js';
 import { live, showKey, showsValues } from '../../state/data.js';
 import { NO_REFRESH, useReading } from '../../state/reading.js';
 import { t } from '../../texts/translations.js';
@@ -45,10 +46,10 @@ export function useIsLock(pair: Pair): boolean {
 
 const folderOf = ({ key }: Pair): Bytes => key.slice(0, key.lastIndexOf('/') + 1);
 
-/** A candidate in the table of keys. The winner may be on another page or in a subfolder, so this asks the cluster. */
+/** A candidate in the table of keys. The winner may be on another page, so this asks the cluster. */
 export function CandidateCell({ etcd, pair }: Props) {
   const oldest = useReading({ subject: [pair.key], everyMs: ROW_REFRESH_MS }, () =>
-    etcd.oldest(folderOf(pair), 1),
+    readLockQueue(etcd, folderOf(pair), 1),
   );
   return (
     <>
@@ -68,7 +69,7 @@ export function CandidateCell({ etcd, pair }: Props) {
 export function LockQueue({ etcd, pair }: Props) {
   const folder = folderOf(pair);
   const reading = useReading({ subject: [folder], everyMs: ROW_REFRESH_MS }, async () => {
-    const { pairs: listed, count } = await etcd.oldest(folder, CANDIDATES_SHOWN);
+    const { pairs: listed, count } = await readLockQueue(etcd, folder, CANDIDATES_SHOWN);
     const pairs = await Promise.all(listed.map((each) => addLease(etcd, each)));
     const creations = pairs.map(({ key, createRevision }) => ({
       revision: createRevision,
@@ -119,7 +120,7 @@ function CandidateName({ etcd, pair }: Props) {
   return <ShortValue store={etcd} pair={pair} ifEmpty={lease} />;
 }
 
-/** An ordinary key, or a candidate for a longer name, blocks the later candidates too. */
+/** An ordinary key blocks the later candidates too. A key in a subfolder blocks only etcd's clients. */
 const BlockingKey = ({ name }: { name: Bytes }) => (
   <>
     <span class="lock-role warning">{t('blocks')}</span>

@@ -39,7 +39,11 @@ test.each<[string, () => Promise<unknown>, string]>([
   ['a process', () => other.lock('job'), `${THIS_PROCESS} holds "job"\n`],
   ['a client of etcd', lockLikeEtcd, 'the client with the lease 255 holds "job"\n'],
   ['a leader', () => other.election('job').campaign('ada'), '"ada" holds "job"\n'],
-  ['a longer name', () => other.lock('job/7'), `${THIS_PROCESS} holds "job/7", which blocks "job"`],
+  [
+    'behind a longer name',
+    () => other.lock('job/7').then(() => other.election('job').campaign('ada')),
+    '"ada" holds "job"\n',
+  ],
 ])('--try and a timeout name the holder: %s', async (_, take, holder) => {
   await take();
   const err = expect.stringContaining(holder) as string;

@@ -6,6 +6,9 @@ import { randomBytes } from 'node:crypto';
 import {
   closeSync,
   existsSync,
+  fchmodSync,
+  fchownSync,
+  fstatSync,
   fsyncSync,
   ftruncateSync,
   linkSync,
@@ -15,6 +18,7 @@ import {
   renameSync,
   rmSync,
   writeSync,
+  type Stats,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import process from 'node:process';
@@ -33,6 +37,8 @@ export class WriteFailed extends Error {
 export interface AtomicFileOptions {
   /** The permissions of the file. By default only the owner has access. */
   readonly mode?: number;
+  /** The file gets exactly this mode and owner, instead of `mode`. It is an error if the process may not set them. */
+  readonly like?: Pick<Stats, 'mode' | 'uid' | 'gid'>;
   /** True (the default) if `commit` may replace an existing file. If false, `commit` fails if the file exists. */
   readonly replaces?: boolean;
 }
@@ -54,7 +60,7 @@ export class AtomicFile {
   #descriptor: number | null = null;
   #size = 0;
 
-  constructor(path: string, { mode = FILE_MODE, replaces = true }: AtomicFileOptions = {}) {
+  constructor(path: string, { mode = FILE_MODE, like, replaces = true }: AtomicFileOptions = {}) {
     this.#path = path;
     this.#temporaryPath = `${path}.${process.pid}-${randomBytes(4).toString('hex')}.tmp`;
     this.#replaces = replaces;
@@ -67,6 +73,7 @@ export class AtomicFile {
     } catch (error) {
       throw new WriteFailed(path, error);
     }
+    if (like !== undefined) this.#runOrAbandon((descriptor) => copyAccess(descriptor, like));
   }
 
   write(chunk: Uint8Array): void {
@@ -157,6 +164,20 @@ export function syncDirectory(path: string): boolean {
   } finally {
     closeSync(directory);
   }
+}
+
+function copyAccess(
+  descriptor: number,
+  { mode, uid, gid }: Pick<Stats, 'mode' | 'uid' | 'gid'>,
+): void {
+  const own = fstatSync(descriptor);
+  try {
+    if (own.uid !== uid || own.gid !== gid) fchownSync(descriptor, uid, gid);
+  } catch (cause) {
+    throw new Error(`this user may not keep its owner ${uid} and its group ${gid}`, { cause });
+  }
+  // A change of the owner clears some bits of the mode, so this comes second.
+  if (own.mode !== mode) fchmodSync(descriptor, mode & 0o7777);
 }
 
 /** Uses a hard link, which fails if `to` exists. `rename` would overwrite `to`. */

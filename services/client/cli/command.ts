@@ -21,7 +21,7 @@ export interface Command<Args = unknown[], Options = object> {
   /** What completion offers for the first argument: keys, nodes, or the nodes and proxies in these states. */
   readonly completes?: 'key' | 'node' | readonly ServiceState[];
   /** If true, the command fails before its timeout when the cluster has no majority. This suits short commands. */
-  readonly failsFast?: true;
+  readonly failsFast?: true | ((options: Readonly<Record<string, unknown>>) => boolean);
   /** If true, the command advises `--consistency stale` when only such reads work. Old data is better than none. */
   readonly savesData?: true;
   /** If true, `usage` is one list of arguments. `run` gets two lists: the words before `--`, and those after it. */

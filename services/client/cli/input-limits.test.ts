@@ -6,6 +6,9 @@ import { EntryList } from './formats/entries.js';
 import { parseEnv } from './formats/env.js';
 import { walkJson } from './formats/json-walk.js';
 import { EXPORT_HEADER } from './formats/key-text.js';
+import { parseProperties } from './formats/properties.js';
+import { parseShell } from './formats/shell.js';
+import { parseToml } from './formats/toml.js';
 import { parseYaml } from './formats/yaml.js';
 import { KEYS_MAX } from './input-limits.js';
 import { TestWorld } from './testing/test-world.js';
@@ -59,6 +62,9 @@ test('an endless list of commands is refused', async () => {
 test.each([
   ['a.env', '', 16],
   ['a.yml', '', 16],
+  ['a.toml', '', 16],
+  ['a.properties', '', 16],
+  ['a.sh', '', 16],
   ['a.json', '', 256],
   ['a', '{"kvs":[', 256],
   ['a', '', 256],
@@ -90,6 +96,8 @@ const lists = (depth: number): string => `{"a":${'['.repeat(depth - 1)}${']'.rep
 test.each([
   ['json', 'objects', objects],
   ['json', 'lists', lists],
+  ['toml', 'names', (depth: number) => `${'a.'.repeat(depth - 1)}a = 1`],
+  ['toml', 'lists', (depth: number) => `a = ${'['.repeat(depth - 1)}${']'.repeat(depth - 1)}`],
   ['yaml', 'objects', objects],
   ['yaml', 'lists', lists],
   ['yaml', 'dashes', (depth: number) => `a:\n${'- '.repeat(depth - 1)}1`],
@@ -139,6 +147,17 @@ test('a value in a .env is limited, before dotenv runs out of stack', () => {
   const parse = (length: number) => parseEnv(`A="${'x'.repeat(length)}"`, 'f');
   expect(parse(3_999_990)[0]?.value.length).toBe(3_999_990);
   expect(() => parse(15_000_000)).toThrow('line 1: it has more than 4000000 characters');
+});
+
+test('TOML, .properties and a file for a shell have limits that suit their parsers', () => {
+  const parse = (length: number) => parseToml(`a = "${'x'.repeat(length)}"`, 'f');
+  expect(parse(65_536)[0]?.value.length).toBe(65_536);
+  for (const length of [65_537, 1_000_000]) expect(() => parse(length)).toThrow('65536 characters');
+  expect(() => parseToml(`a = [${'1,'.repeat(200_000)}]`, 'f')).toThrow('200000 of the characters');
+  expect(() => parseShell(`export A='${"'\\''".repeat(4_000_000)}'`, 'f')).toThrow(
+    'expected export',
+  );
+  expect(() => parseProperties('\n'.repeat(1_000_001), 'f')).toThrow('1000000 lines');
 });
 
 test.each(['env', 'yaml'])('an export as %s refuses more than an import takes', async (format) => {

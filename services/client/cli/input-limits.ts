@@ -24,6 +24,9 @@ export const SIZE_LIMITS = {
   commands: sizeLimit(64 * MIB, 'a list of commands'),
   env: sizeLimit(16 * MIB, '.env'),
   yaml: sizeLimit(16 * MIB, 'YAML'),
+  toml: sizeLimit(16 * MIB, 'TOML'),
+  properties: sizeLimit(16 * MIB, '.properties'),
+  shell: sizeLimit(16 * MIB, 'commands for a shell'),
   json: sizeLimit(256 * MIB, 'JSON'),
   text: sizeLimit(256 * MIB, 'text without the first line of an export'),
   /** Node reads no larger file at once. */
@@ -35,7 +38,7 @@ export const SIZE_LIMITS = {
 /** The number of keys in a file that has no header of ours. */
 export const KEYS_MAX = 2_000_000;
 export const TOO_MANY_KEYS = `it has more than ${KEYS_MAX} keys, which is the limit`;
-/** The levels of objects and lists in JSON and YAML. */
+/** The levels of objects and lists in JSON, YAML and TOML. */
 export const DEPTH_MAX = 100;
 export const TOO_DEEP = `it is nested more than ${DEPTH_MAX} levels deep, which is the limit`;
 

@@ -197,15 +197,10 @@ async function invoke(
   const options = parser.optsWithGlobals();
   refuseUnusedOptions(options, command.name, parser.args[0]);
   const settings = await resolveSettings(options, context);
-  if (command.failsFast === true) requireProxy(context, settings);
+  const failsFast = command.failsFast === true || command.failsFast?.(options) === true;
+  if (failsFast) requireProxy(context, settings);
 
-  const monitor = new OutageMonitor(
-    settings,
-    cli,
-    connections,
-    command.failsFast === true,
-    launcher,
-  );
+  const monitor = new OutageMonitor(settings, cli, connections, failsFast, launcher);
   const running = monitor.run(context.signal, async (signal) => {
     const { onConnecting } = monitor;
     const invocation = new Invocation(settings, cli, connections, signal, launcher, onConnecting);

@@ -406,6 +406,8 @@ describe('the package', () => {
         'preact',
         'uplot',
         'diff',
+        'properties-file',
+        'toml-eslint-parser',
         'grpc-health-check',
         'etcd',
       ]),

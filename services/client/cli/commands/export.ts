@@ -1,151 +1,169 @@
-/** `relevo export` prints keys in a format that `relevo import` reads: that of keys.txt, `.env`, JSON or YAML. */
+/** `relevo export` writes keys for `relevo import`, and settings for programs that read a file. */
 import { Option } from 'commander';
-import { NO_LEASE, ReadableBytes } from '#core/kv/index.js';
-import { decodeUtf8, describeKey } from '#library/utf8.js';
+import { isPermanent, type Snapshot, type Source } from '#library/settings/layers.js';
+import type { Pair } from '#library/index.js';
 import type { Command } from '../command.js';
-import { ExitCode, PreconditionFailed, UsageError } from '../exit-code.js';
-import { requireSeparator } from '../formats/entries.js';
-import { formatEnv } from '../formats/env.js';
-import { formatJson } from '../formats/json.js';
-import { EXPORT_END, EXPORT_HEADER } from '../formats/key-text.js';
+import { ExitCode } from '../exit-code.js';
+import { escapeNonAscii, writeKeyLines } from '../export/key-lines.js';
 import {
-  checkSize,
-  invalid,
-  KEYS_MAX,
-  SIZE_LIMITS,
-  TOO_MANY_KEYS,
-  type SizeLimit,
-} from '../input-limits.js';
+  EXPORT_FORMATS,
+  parseRequest,
+  type ExportOptions,
+  type ExportRequest,
+} from '../export/request.js';
+import { checkAmount, formatSettings, type Content } from '../export/settings-file.js';
+import { openTarget, updateTarget } from '../export/target-file.js';
+import { WatchedFile } from '../export/watched-file.js';
 import type { Invocation } from '../invocation.js';
-import { momentOption, NEWEST_REVISION, resolveMoment, type Moment } from '../moment.js';
+import { momentOption, NEWEST_REVISION, resolveMoment } from '../moment.js';
 import { NO_LIMIT, readPages, type Page } from '../pages.js';
+import { addPrefixOptions } from '../prefix-options.js';
 import { formatKeyCount } from '../undo/preview.js';
 
-const FORMATS = ['text', 'env', 'json', 'yaml'] as const;
-/** Begins an error about a limit. The text format has far higher limits. */
-const REFUSAL = 'import would refuse this export, so use --format text';
+const HELP = `
+The default, text, has whole keys and any bytes. The other formats are for
+settings. They leave out the prefix and keys that expire, and refuse a binary
+value or a prefix without keys. Of several prefixes, the later one wins.
+  env          for dotenv, Node's --env-file and Compose. It can't hold a name
+               with /, and warns of a value that one of them will misread.
+  shell        for sh: db/host becomes export DB_HOST='...'
+  json         one flat object, whose values are text
+  nested-json  nested objects, with lists. 5432, true and null get their type,
+  yaml         but 1.10, 007 and no stay text.
 
-export const exportKeys: Command<[string?], { rev?: Moment; format?: (typeof FORMATS)[number] }> = {
+--to keeps the mode and owner of the file. Only you can read a new file.
+With --watch, a command after -- runs whenever the file's bytes have changed:
+  relevo export base/ production/ --to app.yaml --watch -- systemctl reload app
+After the start, an outage, a wrong value or a failed command ends nothing.`;
+
+export const exportKeys: Command<[string[], string[]], ExportOptions> = {
   name: 'export',
-  usage: '[prefix]',
-  summary: 'print keys and values as text, .env, JSON or YAML, which you can edit and import',
+  usage: '[prefix...]',
+  summary: 'write keys as text, .env, JSON, YAML or for a shell, once or after each change',
   completes: 'key',
-  failsFast: true,
+  takesProgram: true,
+  failsFast: ({ watch }) => watch !== true,
   savesData: true,
   options(parser) {
     parser
       .addOption(
-        new Option('--format <format>', 'env, json and yaml leave out the prefix').choices(FORMATS),
+        new Option('--format <format>', 'by default, the extension of --to tells it').choices(
+          EXPORT_FORMATS,
+        ),
       )
+      .option('--to <file>', 'replace this file atomically, instead of printing')
+      .addOption(new Option('--watch', 'keep that file up to date').conflicts('rev'))
       .addOption(momentOption('--rev', 'read the keys at this revision or time'));
+    addPrefixOptions(parser).addHelpText('after', HELP);
   },
-  async run(invocation, [argument = ''], { rev = NEWEST_REVISION, format = 'text' }) {
+  async run(invocation, words, options) {
     const { print, cli } = invocation;
-    if (print.isJson && format !== 'json') throw new UsageError('for JSON, use --format json');
-    const prefix = invocation.key(argument);
-    if (format !== 'text') requireSeparator(prefix);
-    const options = { ...invocation.readOptions(), revision: await resolveMoment(invocation, rev) };
-    const pages = readPages(await invocation.client(), { prefix }, NO_LIMIT, options);
-    if (format === 'text') {
-      // At a terminal, the text itself shows the progress.
-      await printText(invocation, cli.stdout.isTerminal ? pages : withProgress(invocation, pages));
-    } else {
-      // Nothing is printed before all is checked, because an import could not tell that a `.env` is incomplete.
-      const settings = await readSettings(
-        invocation,
-        withProgress(invocation, pages),
-        prefix,
-        SIZE_LIMITS[format],
-      );
-      print.bytes(await formatSettings(settings, format, cli.stdout.needsAscii === true));
-    }
-    return ExitCode.ok;
+    const request = parseRequest(invocation, words, options);
+    const { format, path } = request;
+    const revision = await resolveMoment(invocation, options.rev ?? NEWEST_REVISION);
+    if (format === 'text' && !options.watch) return streamText(invocation, request, revision);
+
+    const render = (snapshot: Snapshot): Promise<Content> =>
+      format === 'text'
+        ? formatText(snapshot)
+        : formatSettings(snapshot, {
+            format,
+            keepCase: options.keepCase,
+            allow: options.allow,
+            needsAscii: path === null && cli.stdout.needsAscii === true,
+            isTerminal: path === null && cli.stdout.isTerminal,
+          });
+    // Nothing is written before all is checked, because a reader could not tell that a `.env` is incomplete.
+    const content = await render(await readSources(invocation, request, revision));
+    for (const warning of content.warnings) print.note(warning);
+    if (path === null) print.bytes(content.bytes);
+    else if (!options.watch) updateTarget(path, content.bytes);
+    else await new WatchedFile(invocation, { ...request, path, render }).run(content.bytes);
+    return options.watch ? ExitCode.interrupted : ExitCode.ok;
   },
 };
 
-/** Throws a PreconditionFailed if an import would refuse the result. */
-async function formatSettings(
-  settings: ReadonlyMap<string, string>,
-  format: 'env' | 'json' | 'yaml',
-  needsAscii: boolean,
-): Promise<Buffer> {
-  // Other commands start faster without the YAML package.
-  const formatAll =
-    format === 'yaml'
-      ? (await import('../formats/yaml-writer.js')).formatYaml
-      : { env: formatEnv, json: formatJson }[format];
-  const text = formatAll(settings, needsAscii);
-  checkSize(Buffer.byteLength(text), SIZE_LIMITS[format], REFUSAL);
-  if (format === 'yaml') (await import('../formats/yaml.js')).parseYaml(text, REFUSAL);
-  return Buffer.from(text);
-}
-
-async function* withProgress(
+async function* readSource(
   invocation: Invocation,
-  pages: AsyncIterable<Page>,
+  { prefix }: Source,
+  revision: number,
+  showsProgress = true,
 ): AsyncGenerator<Page> {
+  const options = { ...invocation.readOptions(), revision };
+  const pages = readPages(
+    await invocation.client(),
+    { prefix: Buffer.from(prefix) },
+    NO_LIMIT,
+    options,
+  );
   const progress = invocation.progress();
   let read = 0;
   for await (const page of pages) {
     // `count` includes the keys of later pages. It is 0 if that number is unknown.
     const total = page.count === 0 ? null : read + page.count;
     read += page.pairs.length;
-    progress.count('read', read, total);
+    if (showsProgress) progress.count('read', read, total);
     yield page;
   }
 }
 
-/** Returns the values of the permanent keys, by their names without the prefix. */
-async function readSettings(
-  { print }: Invocation,
-  pages: AsyncIterable<Page>,
-  prefix: Uint8Array,
-  limit: SizeLimit,
-): Promise<Map<string, string>> {
-  const settings = new Map<string, string>();
-  let [total, bytes] = [0, 0];
-  for await (const { pairs } of pages) {
-    total += pairs.length;
-    for (const { key, value } of pairs.filter(({ lease }) => lease === NO_LEASE)) {
-      const [name, text] = [decodeUtf8(key.subarray(prefix.length)), decodeUtf8(value)];
-      if (name === null || text === null)
-        throw new PreconditionFailed(
-          `${describeKey(key)} or its value is not UTF-8; use --format text`,
-        );
-      settings.set(name, text);
-      // Nested YAML does not repeat the names of folders, so only the values are sure to be in the file.
-      bytes += value.length;
+/** Reads in pages, so that it can refuse a prefix that is far too large before it fills the memory. */
+async function readSources(
+  invocation: Invocation,
+  { format, sources }: ExportRequest,
+  firstRevision: number,
+): Promise<Snapshot> {
+  const parts = [];
+  let [revision, leased] = [firstRevision, 0];
+  for (const source of sources) {
+    const pairs: Pair[] = [];
+    let bytes = 0;
+    for await (const page of readSource(invocation, source, revision)) {
+      const permanent = page.pairs.filter(isPermanent);
+      revision = page.revision;
+      leased += page.pairs.length - permanent.length;
+      pairs.push(...permanent);
+      // Nested formats do not repeat the names of folders, so only the values are sure to be in the file.
+      for (const { value } of permanent) bytes += value.length;
+      if (format !== 'text') checkAmount(format, bytes, pairs.length);
     }
-    checkSize(bytes, limit, REFUSAL);
-    if (settings.size > KEYS_MAX) throw invalid(REFUSAL, TOO_MANY_KEYS);
+    parts.push({ source, pairs });
   }
-  if (total === 0) print.note('No key has this prefix.');
-  if (total > settings.size)
-    print.note(
-      `Left out: ${formatKeyCount(total - settings.size)} with a time to live or a lease.`,
-    );
-  return settings;
-}
-
-async function printText({ print, cli }: Invocation, pages: AsyncIterable<Page>): Promise<void> {
-  const text = new ReadableBytes();
-  text.addAscii(`${EXPORT_HEADER}\n`);
-  let leased = 0;
-  for await (const { pairs } of pages) {
-    for (const { key, value, lease } of pairs) text.addLine(key, value, lease);
-    leased += pairs.filter(({ lease }) => lease !== NO_LEASE).length;
-    const lines = Buffer.from(text.take());
-    print.bytes(cli.stdout.needsAscii === true ? escapeNonAscii(lines) : lines);
-    await cli.stdout.flush?.();
-  }
-  print.bytes(Buffer.from(`${EXPORT_END}\n`));
   if (leased > 0)
-    print.note(
-      `The text has ${formatKeyCount(leased)} with a time to live or a lease only as comments, which import ignores.`,
-    );
+    invocation.print.note(`Left out: ${formatKeyCount(leased)} with a time to live or a lease.`);
+  return { revision, parts };
 }
 
-function escapeNonAscii(lines: Buffer): Buffer {
-  const escape = (byte: string): string => `\\x${byte.charCodeAt(0).toString(16)}`;
-  return Buffer.from(lines.toString('latin1').replace(/[\x80-\xff]/g, escape));
+async function streamText(
+  invocation: Invocation,
+  { sources: [source], path }: ExportRequest,
+  revision: number,
+): Promise<ExitCode> {
+  const { print, cli } = invocation;
+  const file = path === null ? null : openTarget(path);
+  try {
+    // At a terminal, the text itself shows the progress.
+    const pages = readSource(invocation, source, revision, file !== null || !cli.stdout.isTerminal);
+    const leased = await writeKeyLines(pages, async (lines) => {
+      if (file !== null) file.write(lines);
+      else print.bytes(cli.stdout.needsAscii === true ? escapeNonAscii(lines) : lines);
+      await invocation.flush();
+    });
+    file?.commit();
+    if (leased > 0)
+      print.note(
+        `The text has ${formatKeyCount(leased)} with a time to live or a lease only as comments, which import ignores.`,
+      );
+    return ExitCode.ok;
+  } finally {
+    file?.abandon();
+  }
+}
+
+/** For `--watch`, which does not follow the keys that expire. */
+async function formatText({ parts }: Snapshot): Promise<Content> {
+  const chunks: Buffer[] = [];
+  const pages = parts.map(({ pairs }) => ({ pairs: pairs.filter(isPermanent) }));
+  await writeKeyLines(pages, (lines) => chunks.push(lines));
+  return { bytes: Buffer.concat(chunks), warnings: [] };
 }

@@ -21,12 +21,15 @@ afterEach(() => world.close());
 
 const run = (line: string) => world.run(...splitWords(line));
 
-function importFile(name: string, text: string | Buffer, options = '') {
+function save(name: string, text: string | Buffer): string {
   const path = join(world.planDirectory, name);
   mkdirSync(world.planDirectory, { recursive: true });
   writeFileSync(path, text);
-  return world.run('import', path, '--yes', ...splitWords(options));
+  return path;
 }
+
+const importFile = (name: string, text: string | Buffer, options = '') =>
+  world.run('import', save(name, text), '--yes', ...splitWords(options));
 
 async function state(prefix = ''): Promise<Record<string, string>> {
   const { pairs } = await client.range({ prefix });
@@ -123,6 +126,31 @@ test.each([
     `A="{"a":1}" # note\nB="x" # or "y"\nC=it's # don't\nD={"a":1} # not "b"\nE='{"a":"b #1"}'`,
     { A: '{"a":1}', B: 'x', C: "it's", D: '{"a":1}', E: '{"a":"b #1"}' },
   ],
+  [
+    'a.toml',
+    `a = "x\\ty" # note\nb.c = 'C:\\n'\n[d."e.f"]\ng = """\r\n1\r\n2"""\n[h]\n[__proto__]\ni = {j = true}`,
+    { a: 'x\ty', 'b/c': 'C:\\n', 'd/e.f/g': '1\n2', h: '{}', '__proto__/i/j': 'true' },
+  ],
+  [
+    'a.TOML.example',
+    `a = 1.10\nb = +1_000\nc = 0o755\nd = ${LONG}\ne = 2024-01-02 03:04:05.678901+01:00\nf = -inf`,
+    { a: '1.10', b: '1000', c: '493', d: LONG, e: '2024-01-02 03:04:05.678901+01:00', f: '-inf' },
+  ],
+  [
+    'a.toml',
+    'a = [+1.10, "1", false, nan, 07:30:00, [], {b.c = 0xff}]\n[[d]]\ne = 1\n[[d.f]]\n[[d]]\n[d.g]\n2 = 1\n1 = 2',
+    {
+      a: '[1.10,"1",false,"nan","07:30:00",[],{"b":{"c":255}}]',
+      d: '[{"e":1,"f":[{}]},{"g":{"2":1,"1":2}}]',
+    },
+  ],
+  [
+    'a.properties',
+    '! note\ndb.url=jdbc\\:x # y\ndb : Gr\\u00fc\\u00dfe\r\na\\ b 1,\\\r\n   2\nc\nd="é" ',
+    { 'db.url': 'jdbc:x # y', db: 'Grüße', 'a b': '1,2', c: '', d: '"é" ' },
+  ],
+  ['a.sh', `# note\nexport A='it'\\''s\n$B'\r\n\nexport b=''`, { A: "it's\n$B", b: '' }],
+  ['a.conf', '{"a": 1}', { a: '1' }],
 ])('imports %s with %j', async (name, text, expected) => {
   expect((await importFile(name, text)).exit).toBe(0);
   expect(await state()).toEqual(expected);
@@ -163,6 +191,23 @@ test.each([
   ['a.yml', 'line 2: it begins with a byte order mark', '\ufeffa: 1\n\ufeffb: 2'],
   ['a.json', 'line 2: the key a/b is also in', '{"a/b": 1,\n"a": {"b": 2}}'],
   ['a', 'surrogate', '[{"key": "\\ud800", "flags": 0, "value": ""}]'],
+  ['a.toml', 'line 2: invalid TOML', 'a = 1\nb = text'],
+  ['a.toml', 'line 2: invalid TOML', 'a = 1\n[a]'],
+  ['a.toml', 'line 3: the key a/b is also in', '"a/b" = 1\n[a]\nb = 2'],
+  ['a.toml', 'invalid TOML', 'a = "\\ud800"'],
+  ['a.toml', 'the file has no keys', '# note'],
+  ['a.properties', 'the file has no keys', '# note'],
+  ['a.properties', 'line 2: \\u needs four', '# \\u\na=C:\\users'],
+  ['a.properties', 'line 2: the key a is also in', 'a=1\na=2'],
+  ['a.properties', 'only a backslash', '\\\n# note'],
+  ['a.properties', 'surrogate', 'a=\\ud800'],
+  ['a.properties', 'line 2: it begins with a byte order mark', 'a=1\n\ufeffb=2'],
+  ['a.properties', 'no-break space', 'a\u00a0=1'],
+  ['a.properties', 'line 3: Spring', 'a=1\n#---\nspring.config.activate.on-profile=test\nb=2'],
+  ['a.properties', 'not UTF-8', Buffer.from('a=é', 'latin1')],
+  ['a.sh', 'line 3: expected export', 'export A=\'\n\'\nexport B="$A"'],
+  ['a.ini', 'does not read .ini files', 'a = "1" ; note'],
+  ['prod.env.tfvars', 'does not read .tfvars files', 'a = "1"'],
 ])('refuses %s with "%s"', async (name, problem, text) => {
   const { exit, err } = await importFile(name, text);
   expect(err).toContain(problem);
@@ -196,14 +241,44 @@ test.each([
 test.each(['consul', 'json', 'yaml', 'text'])(
   'an empty export as %s imports nothing, and cannot prune',
   async (format) => {
-    const text = format === 'consul' ? '[]\n' : (await run(`export --format ${format}`)).out;
+    const options = format === 'text' ? '' : 'app/ --optional app/';
+    const text =
+      format === 'consul' ? '[]\n' : (await run(`export ${options} --format ${format}`)).out;
     await client.put('a', 1);
     expect((await importFile(`a.${format}`, text)).exit).toBe(0);
-    for (const options of ['--all --prune', '--prefix app/'])
-      expect((await importFile(`a.${format}`, text, options)).exit).toBe(2);
+    for (const scope of ['--all --prune', '--prefix app/'])
+      expect((await importFile(`a.${format}`, text, scope)).exit).toBe(2);
     expect(await state()).toEqual({ a: '1' });
   },
 );
+
+test('of several files the later one wins, and a second import writes nothing', async () => {
+  await client.put('app/old', 1);
+  const files = [
+    save('base.yaml', 'db: {host: a, port: 1}\nflag: false\nlimits: {}\nnone: {}'),
+    save('staging.toml', 'flag = true\ndb.host = "b"\nlimits.cpu = 2'),
+    save('local.properties', 'extra=1'),
+  ];
+  const deploy = () => world.run('import', ...files, '--into', 'app/', '--prune', '--yes');
+  const { revision } = await client.range({ all: true });
+  expect([(await deploy()).exit, (await deploy()).exit]).toEqual([0, 0]);
+  expect(await state('app/')).toEqual({
+    'db/host': 'b',
+    'db/port': '1',
+    extra: '1',
+    flag: 'true',
+    'limits/cpu': '2',
+    none: '{}',
+  });
+  expect((await client.range({ all: true })).revision).toBe(revision + 1);
+});
+
+test('nothing is written if a later file is wrong, or if standard input is named twice', async () => {
+  const broken = await world.run('import', save('a.env', 'A=1'), save('b.toml', 'b ='), '--yes');
+  expect(broken.err).toContain('b.toml, line 1');
+  world.input = Buffer.from('{"a": 1}');
+  expect([broken.exit, (await run('import - - --yes')).exit, await state()]).toEqual([2, 2, {}]);
+});
 
 test('--document chooses one document of a YAML file', async () => {
   const text = '# note\n---\na: 1\n---\nb: 2\n---\nc: !Ref a';
@@ -252,6 +327,8 @@ const anyText = fc.oneof(
 test.each([
   ['json', anyText, anyText],
   ['yaml', anyText, anyText],
+  ['nested-json', fc.stringMatching(/^[ab]\/[a_1]{0,2}$/), fc.oneof(anyText, fc.json())],
+  ['shell', fc.stringMatching(/^A[A-Z_]{1,2}$/), awkward],
   ['env', fc.stringMatching(/^[\w.-]{1,5}$/), awkward],
 ])('random keys survive an export and an import as %s', async (format, name, value) => {
   let copied = 0;
@@ -261,7 +338,7 @@ test.each([
     const { bytes, err } = await run(`export from/ --format ${format}`);
     if (err.includes("a .env file can't hold the value")) return;
     world.input = bytes;
-    await run(`import - --format ${format} --into to/ --prune --yes`);
+    await run(`import - --format ${format.replace('nested-', '')} --into to/ --prune --yes`);
     expect(await state('to/')).toEqual(settings);
     copied += 1;
   };

@@ -1,9 +1,10 @@
-/** `relevo import` writes the keys of a file to the running cluster. It checks the whole file first. */
+/** `relevo import` writes the keys of files to the running cluster. It checks all files first, and makes one plan. */
 import { Option } from 'commander';
 import type { Command } from '../command.js';
 import { PreconditionFailed, UsageError } from '../exit-code.js';
-import { requireSeparator } from '../formats/entries.js';
-import { IMPORT_FORMATS, readImportFile, type FileOptions } from '../formats/import-file.js';
+import { mergeFiles, requireSeparator } from '../formats/entries.js';
+import { IMPORT_FORMATS } from '../formats/detect-format.js';
+import { readImportFile, type FileOptions } from '../formats/import-file.js';
 import { invalid } from '../input-limits.js';
 import type { Invocation } from '../invocation.js';
 import { parsePositiveNumber } from '../option-values.js';
@@ -13,11 +14,23 @@ import { ALL_KEYS, parseScope, type ScopeOptions } from '../undo/scope.js';
 
 type ImportOptions = PlanOptions & ScopeOptions & FileOptions;
 
-export const importKeys: Command<[string], ImportOptions> = {
+const HELP = `
+Of several files, the later one wins for each key. Only that value is written:
+  relevo import base.yaml staging.yaml --into staging/
+
+Nested names are joined with /, and a list becomes one JSON value. A value keeps
+its text, so 1.10, no and \${HOME} arrive unchanged. There are two exceptions:
+TOML's 1_000 and 0xff become 1000 and 255, and inside a list, YAML's True, False
+and ~ become JSON's words. JSON may have comments. Consul's flags are dropped.
+A .env means what dotenv reads, and .properties what Java reads; its names keep
+their dots. A name that comes twice in one file is an error. Text must be UTF-8,
+or UTF-16 with a byte order mark. Other formats, such as .ini, are refused.`;
+
+export const importKeys: Command<[string[]], ImportOptions> = {
   name: 'import',
-  usage: '<file>',
+  usage: '<file...>',
   summary:
-    'write the keys of a .env, JSON or YAML file, an export or a backup; - is standard input',
+    'write the keys of .env, JSON, YAML, TOML or .properties files, an export or a backup; - is standard input',
   options(parser) {
     parser
       .option('--into <prefix>', 'put the keys below this prefix, such as app/')
@@ -33,19 +46,27 @@ export const importKeys: Command<[string], ImportOptions> = {
       )
       .option('--prefix <prefix>', "take only the file's keys with this prefix; --into replaces it")
       .option('--all', 'take all keys; this is the default without --prune')
-      .option('--prune', 'with --into, --prefix or --all: delete the keys that the file lacks')
-      .option('--skip-hash-check', "accept etcd's file member/snap/db, which has no checksum");
+      .option('--prune', 'with --into, --prefix or --all: delete the keys that no file has')
+      .option('--skip-hash-check', "accept etcd's file member/snap/db, which has no checksum")
+      .addHelpText('after', HELP);
     addPlanOptions(parser);
   },
-  async run(invocation, [file], options) {
+  async run(invocation, [files], options) {
+    if (files.indexOf('-') !== files.lastIndexOf('-'))
+      throw new UsageError('standard input can be read only once, so give - only once');
     const named = parseScope(invocation, options);
     const move = parseMove(invocation, options);
     const scope = move === null ? named : { prefix: move.to };
     if (options.prune && scope === null)
       throw new UsageError('--prune needs --into PREFIX, --prefix PREFIX or --all');
-    const read = await readImportFile(invocation, file, named ?? ALL_KEYS, options);
-    const entries = move === null ? read : read.map((entry) => moveEntry(entry, move));
-    if (entries[0]?.key.length === 0) throw invalid(file, 'an empty name needs --into PREFIX');
+    const layers: Entry[][] = [];
+    for (const file of files) {
+      const read = await readImportFile(invocation, file, named ?? ALL_KEYS, options);
+      const moved = move === null ? read : read.map((entry) => moveEntry(entry, move));
+      if (moved[0]?.key.length === 0) throw invalid(file, 'an empty name needs --into PREFIX');
+      layers.push(moved);
+    }
+    const entries = mergeFiles(layers);
     // An empty export is valid. But it may come from a wrong prefix, and --prune would then delete everything.
     const isHarmless = entries.length === 0 && !options.prune && options.prefix === undefined;
     if (entries.every(hasLease) && !isHarmless)

@@ -85,8 +85,8 @@ export const GROUPS: readonly CommandGroup[] = [
     rows: [
       [undo, '', 'undo wrong writes, or bring back deleted keys'],
       [history, 'city', 'show what changed, when, and who did it'],
-      [exportKeys, 'app/', 'print keys as text, .env, JSON or YAML'],
-      [importKeys, 'FILE', 'write the keys of such a file, or of YAML'],
+      [exportKeys, 'app/', 'write keys as text, .env, JSON or YAML'],
+      [importKeys, 'FILE', 'write the keys of such files, or of TOML'],
     ],
   },
   {

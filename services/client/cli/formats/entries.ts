@@ -36,6 +36,37 @@ export class EntryList {
   }
 }
 
+/**
+ * Merges the sorted entries of several files. For each key, the last file wins. As in Helm's values, a `{}` yields to
+ * the keys that another file has below it.
+ */
+export function mergeFiles(files: readonly Entry[][]): Entry[] {
+  if (files.length === 1) return files[0] ?? [];
+  const yields = ({ key, value }: Entry, own: readonly Entry[]): boolean =>
+    value.equals(EMPTY_OBJECT) && files.some((other) => other !== own && hasKeyBelow(other, key));
+  // The sort is stable.
+  const all = files
+    .flatMap((file) => file.map((entry) => ({ entry, file })))
+    .sort((a, b) => a.entry.key.compare(b.entry.key));
+  return all
+    .filter(({ entry }, index) => all[index + 1]?.entry.key.equals(entry.key) !== true)
+    .filter(({ entry, file }) => !yields(entry, file))
+    .map(({ entry }) => entry);
+}
+
+const EMPTY_OBJECT = Buffer.from('{}');
+
+function hasKeyBelow(sorted: readonly Entry[], key: Buffer): boolean {
+  const prefix = Buffer.concat([key, Buffer.from('/')]);
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (sorted[middle]?.key.compare(prefix) === -1) low = middle + 1;
+    else high = middle;
+  }
+  return sorted[low]?.key.subarray(0, prefix.length).equals(prefix) === true;
+}
+
 export function decodeBase64(text: unknown, location: string): Buffer {
   const bytes = Buffer.from(typeof text === 'string' ? text : '', 'base64');
   if (bytes.toString('base64') !== text) throw invalid(location, 'its key or value is not base64');

@@ -1,7 +1,5 @@
 /** Reads the input of `relevo import`, whose first bytes or name tell its format. */
 import { readFileSync } from 'node:fs';
-import { basename } from 'node:path';
-import { stripComments } from 'jsonc-parser';
 import { parseStateLine } from '#core/kv/index.js';
 import { decodeStrictly, decodeText, REPLACED, toUtf8 } from '#runtime/text/encoding.js';
 import { BackupReader, tryRead } from '#services/backup/backup-reader.js';
@@ -11,23 +9,14 @@ import { invalid, SIZE_LIMITS, type SizeLimit } from '../input-limits.js';
 import type { Invocation } from '../invocation.js';
 import type { Entry } from '../undo/plan.js';
 import { isInScope, type Scope } from '../undo/scope.js';
+import { detectFormat, type ImportFormat } from './detect-format.js';
 import { parseEnv } from './env.js';
 import { parseConsul, parseJson } from './json.js';
 import { EXPORT_HEADER, hasOwnHeader, parseEtcdJson, parseKeyText } from './key-text.js';
-
-/** Backups and snapshots are always recognized, so they need no name. */
-export const IMPORT_FORMATS = ['env', 'json', 'yaml', 'consul', 'etcdctl', 'text'] as const;
-type Format = (typeof IMPORT_FORMATS)[number];
-
-/**
- * How the JSON of `etcdctl get` begins, also with its fields in another order.
- * Settings may have a "header" or a "count" too.
- */
-const ETCDCTL_START =
-  /^\{("count":\d+(\}|,"(header|kvs)")|"kvs":\[|"header":\{(\}|"(cluster_id|member_id|revision)"))/;
+import { parseShell } from './shell.js';
 
 export interface FileOptions {
-  readonly format?: Format;
+  readonly format?: ImportFormat;
   /** Chooses one document of a YAML file. The first is 1. */
   readonly document?: number;
   readonly into?: string;
@@ -100,8 +89,9 @@ async function* readEntries(
 }
 
 /** Only input with a visible end, such as `[]`, is surely empty. A failed program in a pipe leaves no keys either. */
-function checkEmpty(format: Format, head: string, name: string): void {
-  if (format === 'env' || (format === 'text' && !head.startsWith(EXPORT_HEADER)))
+function checkEmpty(format: ImportFormat, head: string, name: string): void {
+  const hasNoEnd = ['env', 'toml', 'properties', 'shell'].includes(format);
+  if (hasNoEnd || (format === 'text' && !head.startsWith(EXPORT_HEADER)))
     throw invalid(name, 'the file has no keys');
   // Settings such as `{"count": 3}` look the same.
   if (format === 'etcdctl')
@@ -111,30 +101,8 @@ function checkEmpty(format: Format, head: string, name: string): void {
     );
 }
 
-/** Only a name tells `.env` and YAML from our own text: a line such as `a = "1"` would have another value in each. */
-function detectFormat(name: string, head: string): Format {
-  if (head.startsWith(EXPORT_HEADER)) return 'text';
-  // The extension need not come last, as in `.env.production` and `app.yml.gz`.
-  const extensions = basename(name).toLowerCase().split('.').slice(1);
-  const named = extensions.findLast((each) => /^(env|jsonc?|ya?ml)$/.test(each));
-  if (named === 'env') return 'env';
-  if (named === 'yaml' || named === 'yml') return 'yaml';
-  const start = stripComments(head).replace(/\s/g, '');
-  if (ETCDCTL_START.test(start)) return 'etcdctl';
-  if (start === '[]') return 'consul';
-  if (start.startsWith('[{')) {
-    if (/"[fF]lags":/.test(start)) return 'consul';
-    // The values of some other list may only look like base64.
-    throw invalid(
-      name,
-      'it is a list. If it has the format of consul kv export, add --format consul',
-    );
-  }
-  return named === 'json' || named === 'jsonc' || /^\{["}]/.test(start) ? 'json' : 'text';
-}
-
 async function parse(
-  format: Format,
+  format: ImportFormat,
   bytes: Buffer,
   name: string,
   { prune, document }: FileOptions,
@@ -147,12 +115,20 @@ async function parse(
   // UTF-32 has them too, and so has a line that `>>` in PowerShell has appended.
   if (text.includes('\0'))
     throw invalid(name, 'it has zero bytes, as UTF-16 has. Save the whole file as UTF-8');
-  // Other commands start faster without the YAML package.
+  // Other commands start faster without the packages for these formats.
   if (format === 'yaml') return (await import('./yaml.js')).parseYaml(text, name, document);
+  if (format === 'toml') return (await import('./toml.js')).parseToml(text, name);
+  if (format === 'properties') return (await import('./properties.js')).parseProperties(text, name);
   return PARSERS[format](text, name);
 }
 
-const PARSERS = { env: parseEnv, json: parseJson, consul: parseConsul, etcdctl: parseEtcdJson };
+const PARSERS = {
+  env: parseEnv,
+  shell: parseShell,
+  json: parseJson,
+  consul: parseConsul,
+  etcdctl: parseEtcdJson,
+};
 
 function refuseEncoding(bytes: Buffer, name: string): never {
   const [valid = ''] = decodeText(bytes).split(REPLACED, 1);

@@ -1,4 +1,4 @@
-/** Reads settings and Consul's keys from JSON, and writes keys as JSON. */
+/** Reads settings and Consul's keys from JSON. */
 import { escapeControl } from '#core/text/safe-text.js';
 import { invalid } from '../input-limits.js';
 import type { Entry } from '../undo/plan.js';
@@ -103,13 +103,4 @@ export function parseConsul(text: string, file: string): Entry[] {
     entries.add({ key: Buffer.from(key), value: decodeBase64(value ?? '', location) }, location);
   });
   return entries.sorted();
-}
-
-/** Returns one flat object of strings. Nested objects could not hold both `a` and `a/b`. */
-export function formatJson(settings: ReadonlyMap<string, string>, needsAscii: boolean): string {
-  const quote = (text: string): string => escapeControl(JSON.stringify(text));
-  const fields = Array.from(settings, ([name, value]) => `\n  ${quote(name)}: ${quote(value)}`);
-  const json = `{${fields.join(',')}\n}\n`;
-  const escape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return needsAscii ? json.replace(/[\u0080-\uffff]/g, escape) : json;
 }

@@ -38,7 +38,7 @@ export function parseKeyText(bytes: Buffer, name: string, needsEnd = false): Ent
     if (at === -1)
       throw invalid(
         location,
-        'expected KEY = VALUE, with a space on each side of =. For another format, add --format env, json or yaml',
+        'expected KEY = VALUE, with a space on each side of =. For another format, add --format env, json, yaml, toml or properties',
       );
     const key = decodeEscapes(trimBlanks(line.slice(0, at)), location);
     entries.add({ key, value: decodeEscapes(trimBlanks(line.slice(at + 2)), location) }, location);

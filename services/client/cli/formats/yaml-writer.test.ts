@@ -3,8 +3,12 @@ import { parse } from 'yaml';
 import { sized } from '#testing/jest/size.js';
 import type { Entry } from '../undo/plan.js';
 import { parseJson } from './json.js';
+import { nestAnyNames } from './typed-value.js';
 import { formatYaml } from './yaml-writer.js';
 import { parseYaml } from './yaml.js';
+
+const toYaml = (settings: ReadonlyMap<string, string>, needsAscii: boolean): string =>
+  formatYaml(nestAnyNames(settings), needsAscii);
 
 const toMap = (entries: readonly Entry[]): Map<string, string> =>
   new Map(entries.map(({ key, value }) => [key.toString(), value.toString()]));
@@ -22,8 +26,8 @@ test('settings come back in their shape', () => {
     - "False"
     - null
   port: 5432
-  zip: 007
-empty:
+  zip: "007"
+empty: ""
 json: '{"a": 1}'
 none: {}
 note: "two\\nlines"
@@ -31,12 +35,32 @@ spaced: "[1, 2]"
 city: Málaga
 `;
   const expected = `city: Málaga\n${text.replace('city: Málaga\n', '')}`;
-  expect(formatYaml(toMap(parseYaml(text, 'f')), false)).toBe(expected);
+  expect(toYaml(toMap(parseYaml(text, 'f')), false)).toBe(expected);
+});
+
+test.each([
+  'NO',
+  'y',
+  '01234',
+  '1.10',
+  '1,000',
+  '22:22',
+  '2024-01-02',
+  '~',
+  'True',
+  ':a',
+  '9007199254740993',
+])('%s gets quotes, as a name, as a value and in a list', (text) => {
+  const settings = new Map([
+    [text, text],
+    ['list', `["${text}"]`],
+  ]);
+  expect(toYaml(settings, false)).toBe(`"${text}": "${text}"\nlist:\n  - "${text}"\n`);
 });
 
 test('a name that cannot nest keeps its slashes', () => {
   const names = ['a/b', 'a/b/c/d', 'e/', 'e/f', 'g//h'];
-  expect(formatYaml(new Map(names.map((name) => [name, '1'])), false)).toBe(
+  expect(toYaml(new Map(names.map((name) => [name, '1'])), false)).toBe(
     'a:\n  b: 1\n  b/c/d: 1\ne/: 1\ne:\n  f: 1\ng:\n  /h: 1\n',
   );
 });
@@ -50,11 +74,11 @@ test.each([
   ['a list with a name twice', 'a', '[{"a":1,"a":2}]'],
 ])('%s survives', (_, name, value) => {
   const settings = new Map([[name, value]]);
-  expect(toMap(parseYaml(formatYaml(settings, false), 'f'))).toEqual(settings);
+  expect(toMap(parseYaml(toYaml(settings, false), 'f'))).toEqual(settings);
 });
 
 const PARTS = [
-  ...'/ / / a a 1 - ? : # , [ ] { } & * ! | > % @ ` \' " \\ ~ << --- ... {} [] True null 1.0 é 😀'.split(
+  ...'/ / / a a 1 1e3 no - ? : # , [ ] { } & * ! | > % @ ` \' " \\ ~ << --- ... {} [] True null 1.0 é 😀'.split(
     ' ',
   ),
   ...[' ', ' ', '\t', '\n', '\r', '\0', '\x7f', '\x85', '\xa0', '\u2028', '\ufeff'],
@@ -76,7 +100,7 @@ test('an import of the YAML of random keys gives the same keys', () => {
   fc.assert(
     fc.property(pairs, fc.boolean(), (entries, needsAscii) => {
       const settings = new Map(entries);
-      const yaml = formatYaml(settings, needsAscii);
+      const yaml = toYaml(settings, needsAscii);
       expect(toMap(parseYaml(yaml, 'f'))).toEqual(settings);
       expect(yaml).not.toMatch(needsAscii ? /[^ -~\n]/ : /[^\P{Cc}\n]/u);
     }),
@@ -88,7 +112,7 @@ test('a random list is a list for other readers of YAML, and JSON gives the same
   fc.assert(
     fc.property(list, (value) => {
       const settings = new Map([['a', value]]);
-      expect(parse(formatYaml(settings, false))).toHaveProperty(
+      expect(parse(toYaml(settings, false))).toHaveProperty(
         'a.length',
         (JSON.parse(value) as unknown[]).length,
       );

@@ -1,102 +1,66 @@
 /**
- * Writes keys as nested YAML, which `yaml.ts` turns into the same keys. A value is plain, and a list is a list,
- * wherever that gives the same bytes. So `port: 5432` comes back as it went in.
+ * Writes keys as nested YAML, which `yaml.ts` turns into the same keys. The package writes the layout, and the quotes
+ * that the syntax needs. This file adds what other readers need, because each guesses the type of plain text in its own
+ * way: `NO` is false for PyYAML, `1,000` is a number for Ruby, and `0_7` is one for Go.
  */
-import { parseTree, type Node } from 'jsonc-parser';
-import { PreconditionFailed } from '../exit-code.js';
-import { DEPTH_MAX } from '../input-limits.js';
-import { parseJson } from './json.js';
-import { FALSE_SPACE, toJsonLiteral } from './yaml.js';
+import { Document, Pair, Scalar, YAMLMap, YAMLSeq, type Node, type ScalarTag } from 'yaml';
+import { Literal, type TypedValue } from './typed-value.js';
+import { FALSE_SPACE } from './yaml.js';
 
-/** What a plain scalar in a block cannot have (YAML 1.2.2, section 7.3.3), and what begins or ends a document. */
-const NOT_PLAIN = /^$|^[ ,[\]{}#&*!|>'"%@`]|^(?:[?-]|---|\.\.\.)(?: |$)|:(?: |$)| #| $/;
+/** The start of a number, a date, Ruby's symbol or a special key, and the words for true, false and null. */
+const MAY_HAVE_TYPE = /^[\d+\-.:~=<]|^(?:y|n|yes|no|on|off|true|false|null)$/iu;
+/** In YAML 1.1, a number with an exponent needs a point, and a sign in the exponent. */
+const TEXT_IN_YAML_1_1 = /^-?\d+e|\de\d/i;
 const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\uFFFE\uFFFF]/gu;
 const NOT_ASCII = /[^ -~]/gu;
-/** A longer name needs `?` before it (section 7.4.2). */
-const NAME_LENGTH_MAX = 1000;
 
-/** Text that follows its name or dash on the same line, or else the lines of a block. */
-type Rendered = string | string[];
+/** A scalar that the package cannot spell: it changes the digits of numbers, and escapes too few characters. */
+class Verbatim {
+  readonly yaml: string;
 
-export function formatYaml(settings: ReadonlyMap<string, string>, needsAscii: boolean): string {
-  const lines = new YamlWriter(needsAscii ? NOT_ASCII : UNPRINTABLE).folder(settings, 1);
-  return `${lines.length === 0 ? '{}' : lines.join('\n')}\n`;
-}
-
-class YamlWriter {
-  readonly #escaped: RegExp;
-
-  constructor(escaped: RegExp) {
-    this.#escaped = escaped;
-  }
-
-  /** A name keeps its slashes if its folder is a key too, as with `a` and `a/b`, or if it ends after the slash. */
-  folder(settings: ReadonlyMap<string, string>, depth: number): string[] {
-    const fields = new Map<string, string | Map<string, string>>();
-    for (const [name, value] of settings) {
-      const [, head, rest = ''] = /^(.[^/]*)\/(.+)$/s.exec(name) ?? [];
-      if (head === undefined || settings.has(head) || depth === DEPTH_MAX) {
-        fields.set(name, value);
-        continue;
-      }
-      const folder = fields.get(head);
-      fields.set(
-        head,
-        (folder instanceof Map ? folder : new Map<string, string>()).set(rest, value),
-      );
-    }
-    return [...fields].flatMap(([name, field]) =>
-      this.#field(
-        name,
-        field instanceof Map ? this.folder(field, depth + 1) : this.#value(field, depth),
-      ),
-    );
-  }
-
-  #value(text: string, depth: number): Rendered {
-    if (text === '' || (text === '{}' && depth < DEPTH_MAX)) return text;
-    const list = isStoredList(text, depth) ? parseTree(text) : undefined;
-    return list === undefined ? this.#scalar(text) : this.#item(list, text);
-  }
-
-  /** Renders a part of the list `json`. */
-  #item({ type, offset, length, value, children = [] }: Node, json: string): Rendered {
-    if (typeof value === 'string') return this.#scalar(value, toJsonLiteral(value) !== null);
-    if (children.length === 0) return json.slice(offset, offset + length);
-    return children.flatMap((child) => {
-      const [name, field] = type === 'object' ? (child.children ?? []) : [];
-      if (name && field) return this.#field(String(name.value), this.#item(field, json));
-      return [this.#item(child, json)].flat().map((line, at) => (at === 0 ? '- ' : '  ') + line);
-    });
-  }
-
-  #field(name: string, value: Rendered): string[] {
-    const key = this.#scalar(name, name === '<<' || FALSE_SPACE.test(name));
-    const [before, start] = key.length > NAME_LENGTH_MAX ? [[`? ${key}`], ':'] : [[], `${key}:`];
-    if (typeof value === 'string') return [...before, value === '' ? start : `${start} ${value}`];
-    return [...before, start, ...value.map((line) => `  ${line}`)];
-  }
-
-  #scalar(text: string, needsQuotes = false): string {
-    if (text.search(this.#escaped) === -1) {
-      if (!needsQuotes && !NOT_PLAIN.test(text)) return text;
-      if (/["\\]/.test(text)) return `'${text.replaceAll("'", "''")}'`;
-    }
-    return JSON.stringify(text).replace(this.#escaped, (character) => {
-      const code = (character.codePointAt(0) ?? 0).toString(16);
-      return code.length > 4 ? `\\U${code.padStart(8, '0')}` : `\\u${code.padStart(4, '0')}`;
-    });
+  constructor(yaml: string) {
+    this.yaml = yaml;
   }
 }
 
-/** Whether an import stores a list at this depth as exactly this text. It would remove the space from `[1, 2]`. */
-function isStoredList(text: string, depth: number): boolean {
-  if (!text.startsWith('[')) return false;
-  try {
-    const [entry] = parseJson('{"a":'.repeat(depth) + text + '}'.repeat(depth), '');
-    return entry?.value.toString() === text;
-  } catch (error) {
-    if (error instanceof PreconditionFailed) return false;
-    throw error;
-  }
+const VERBATIM_TAG: ScalarTag = {
+  tag: 'verbatim',
+  default: true,
+  identify: (value) => value instanceof Verbatim,
+  resolve: (text) => text,
+  stringify: ({ value }) => (value as Verbatim).yaml,
+};
+
+export function formatYaml(root: TypedValue, needsAscii: boolean): string {
+  const document = new Document(null, { compat: 'yaml-1.1', customTags: [VERBATIM_TAG] });
+  document.contents = toNode(root, needsAscii ? NOT_ASCII : UNPRINTABLE);
+  return document.toString({ lineWidth: 0, doubleQuotedAsJSON: true });
+}
+
+function toNode(value: TypedValue, escaped: RegExp): Node {
+  if (typeof value === 'string') return toText(value, escaped);
+  if (value instanceof Literal)
+    return verbatim(TEXT_IN_YAML_1_1.test(value.json) ? `!!float ${value.json}` : value.json);
+  if (Array.isArray(value))
+    return Object.assign(new YAMLSeq(), { items: value.map((item) => toNode(item, escaped)) });
+  const items = Array.from(value, ([name, field]) => {
+    // Ruby merges also at a `<<` in quotes.
+    const key = name === '<<' ? verbatim('!!str "<<"') : toText(name, escaped);
+    return new Pair(key, toNode(field, escaped));
+  });
+  return Object.assign(new YAMLMap(), { items });
+}
+
+function toText(text: string, escaped: RegExp): Scalar {
+  if (text.search(escaped) !== -1) return verbatim(JSON.stringify(text).replace(escaped, escape));
+  const scalar = new Scalar(text);
+  if (MAY_HAVE_TYPE.test(text) || FALSE_SPACE.test(text)) scalar.type = 'QUOTE_DOUBLE';
+  return scalar;
+}
+
+const verbatim = (yaml: string): Scalar => new Scalar(new Verbatim(yaml));
+
+function escape(character: string): string {
+  const code = (character.codePointAt(0) ?? 0).toString(16);
+  return code.length > 4 ? `\\U${code.padStart(8, '0')}` : `\\u${code.padStart(4, '0')}`;
 }

@@ -54,7 +54,7 @@ export function parseYaml(text: string, name: string, documentNumber?: number): 
 }
 
 /** Returns the JSON for a plain scalar in a list. Returns null if it is a string. */
-export function toJsonLiteral(text: string): string | null {
+function toJsonLiteral(text: string): string | null {
   if (text === '' || text === '~') return 'null';
   if (YAML_WORD.test(text)) return text.toLowerCase();
   return JSON_NUMBER.test(text) ? text : null;

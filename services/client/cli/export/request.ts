@@ -1,0 +1,70 @@
+/** Checks the arguments and options of `relevo export`, before it connects. */
+import type { Source } from '#library/settings/layers.js';
+import { refuseExisting } from '../command.js';
+import { UsageError } from '../exit-code.js';
+import { formatOfName } from '../formats/detect-format.js';
+import type { Invocation } from '../invocation.js';
+import type { Moment } from '../moment.js';
+import { parseSources, type PrefixOptions } from '../prefix-options.js';
+import { SETTINGS_FORMATS } from './settings-file.js';
+
+export const EXPORT_FORMATS = ['text', ...SETTINGS_FORMATS] as const;
+type ExportFormat = (typeof EXPORT_FORMATS)[number];
+
+export interface ExportOptions extends PrefixOptions {
+  readonly format?: ExportFormat;
+  readonly rev?: Moment;
+  readonly to?: string;
+  readonly watch?: true;
+}
+
+export interface ExportRequest {
+  readonly format: ExportFormat;
+  /** Text has exactly one. */
+  readonly sources: readonly [Source, ...Source[]];
+  /** Null means standard output. */
+  readonly path: string | null;
+  readonly command: readonly string[];
+}
+
+/** The two lists are the arguments before and after `--`. Throws a UsageError for options that do not fit together. */
+export function parseRequest(
+  invocation: Invocation,
+  [before, after]: readonly [string[], string[]],
+  options: ExportOptions,
+): ExportRequest {
+  const path = options.to === undefined || options.to === '-' ? null : options.to;
+  // As in other commands, `--` also marks a prefix that begins with a dash.
+  const isPrefixAfter = path === null && before.length === 0 && after.length === 1;
+  const [prefixes, command] = isPrefixAfter ? [after, []] : [before, after];
+  const format = options.format ?? chooseFormat(path);
+  const refuse = (isWrong: boolean, problem: string): void => {
+    if (isWrong) throw new UsageError(problem);
+  };
+  refuse(invocation.print.isJson && !format.endsWith('json'), 'for JSON, use --format json');
+  refuse(path === '', 'the file name of --to is empty');
+  refuse(options.watch === true && path === null, '--watch needs --to FILE');
+  refuse(command.length > 0 && !options.watch, 'a command after -- needs --to FILE and --watch');
+  refuse(
+    format !== 'shell' && (options.keepCase === true || options.allow.length > 0),
+    '--keep-case and --allow are only for --format shell',
+  );
+  refuse(
+    format === 'text' && (prefixes.length > 1 || options.optional.length > 0),
+    'several prefixes and --optional need a --format other than text; if a prefix has spaces, put quotes around it',
+  );
+  // It may be an unset variable, which would add all keys of the cluster.
+  refuse(prefixes.length > 1 && prefixes.includes(''), 'one of the prefixes is empty');
+  if (path !== null) refuseExisting(path, /* force */ true);
+  const [first = '', ...others] = prefixes;
+  const [source = { prefix: invocation.key(first), isOptional: true }, ...later] =
+    format === 'text' ? [] : parseSources(invocation, [first, ...others], options);
+  return { format, sources: [source, ...later], path, command };
+}
+
+function chooseFormat(path: string | null): ExportFormat {
+  const named = path === null ? undefined : formatOfName(path);
+  const format = EXPORT_FORMATS.find((each) => each === (named ?? 'text'));
+  if (format !== undefined) return format;
+  throw new UsageError(`export does not write the format of ${path}; choose one with --format`);
+}

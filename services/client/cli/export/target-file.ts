@@ -1,0 +1,31 @@
+/** The file of `export --to`. A program may read it at any moment, so it is only ever replaced as a whole. */
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { AtomicFile, WriteFailed } from '#runtime/lifecycle/atomic-file.js';
+
+/** Follows a symbolic link. The new file gets the mode and the owner of the old one. Throws `WriteFailed`. */
+export function openTarget(path: string): AtomicFile {
+  if (!existsSync(path)) return new AtomicFile(path);
+  const [realPath, like] = orWriteFailed(path, () => [realpathSync(path), statSync(path)] as const);
+  return new AtomicFile(realPath, { like });
+}
+
+/** Returns false, and leaves the file alone, if it has these bytes already. Throws `WriteFailed`. */
+export function updateTarget(path: string, bytes: Buffer): boolean {
+  const isCurrent = orWriteFailed(path, () => {
+    const stats = statSync(path, { throwIfNoEntry: false });
+    return stats?.isFile() && stats.size === bytes.length && readFileSync(path).equals(bytes);
+  });
+  if (isCurrent === true) return false;
+  const file = openTarget(path);
+  file.write(bytes);
+  file.commit();
+  return true;
+}
+
+function orWriteFailed<Result>(path: string, step: () => Result): Result {
+  try {
+    return step();
+  } catch (error) {
+    throw new WriteFailed(path, error);
+  }
+}

@@ -1,4 +1,4 @@
-/** Changes the members and the leader, for the command, the dashboard and the tools. This is not public API. */
+/** Changes the members and the leader, and closes the cluster, for the command and the tools. It is no public API. */
 import type {
   DescribeMembersResponse,
   TransferLeadershipRequest,
@@ -6,7 +6,7 @@ import type {
 import { asOneCall, callMethod } from './call-method.js';
 import type { Calls } from './calls.js';
 import { hasCode, RelevoError } from './error.js';
-import type { CallOptions } from './types.js';
+import type { CallOptions, WriteOptions } from './types.js';
 
 /** A transfer goes on in the next term if another node wins an election, but only this many times. */
 const TERMS_MAX = 3;
@@ -25,6 +25,12 @@ export interface Transfer {
   readonly previous: number;
   readonly term: number;
   readonly tookMs: number;
+}
+
+export interface ReadOnlyState {
+  readonly isReadOnly: boolean;
+  /** The revision at that moment. It stays while the cluster is read-only. */
+  readonly revision: number;
 }
 
 export class ClusterCalls {
@@ -54,19 +60,39 @@ export class ClusterCalls {
     // An id has 32 bits. The encoder would truncate a larger number to the id of another member.
     if (change.id >>> 0 !== change.id)
       throw new RelevoError('invalid', 'refused', `${change.id} is too large for the id of a node`);
-    const shared = asOneCall(this.#calls, options);
-    const send = async ({ once }: { once: boolean }) =>
-      (await callMethod(this.#calls, 'ChangeMember', change, { ...shared, once })).response.id;
+    const send = (each: WriteOptions) => callMethod(this.#calls, 'ChangeMember', change, each);
     try {
-      return await send({ once: false }).catch((error: unknown) => {
-        // Clients that take all sessions must not lock the operator out. `once` needs no session.
-        const lacksSession = hasCode(error, 'too-many-sessions') || hasCode(error, 'no-space');
-        if (lacksSession && error.outcome !== 'unknown') return send({ once: true });
-        throw error;
-      });
+      return (await this.#writeAsOperator(send, options)).response.id;
     } catch (error) {
       throw isUnknown(error) ? this.#calls.explainTimeout(asUnknown(error)) : error;
     }
+  }
+
+  /** Reads linearizably whether the cluster is closed for writes. It needs Relevo's nodes. */
+  async readOnly(options: CallOptions = {}): Promise<ReadOnlyState> {
+    const { response } = await callMethod(this.#calls, 'DescribeCluster', {}, options);
+    return { isReadOnly: response.isReadOnly, revision: response.header?.revision ?? 0 };
+  }
+
+  /** Closes the cluster for writes, or opens it. */
+  async setReadOnly(isReadOnly: boolean, options: CallOptions = {}): Promise<ReadOnlyState> {
+    const send = (each: WriteOptions) =>
+      callMethod(this.#calls, 'SetReadOnly', { isReadOnly }, each);
+    const { response } = await this.#writeAsOperator(send, options);
+    return { isReadOnly, revision: response.header?.revision ?? 0 };
+  }
+
+  /** Clients that take all sessions must not lock the operator out. `once` needs no session. */
+  #writeAsOperator<Result>(
+    send: (options: WriteOptions) => Promise<Result>,
+    options: CallOptions,
+  ): Promise<Result> {
+    const shared = asOneCall(this.#calls, options);
+    return send({ ...shared, once: false }).catch((error: unknown) => {
+      const lacksSession = hasCode(error, 'too-many-sessions') || hasCode(error, 'no-space');
+      if (lacksSession && error.outcome !== 'unknown') return send({ ...shared, once: true });
+      throw error;
+    });
   }
 
   /**

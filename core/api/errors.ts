@@ -81,6 +81,8 @@ export const ERRORS = {
   'cluster-replaced': refused('failedPrecondition'),
   /** The cluster has gone back in time, and the proxy serves no keys until it is restarted. */
   'writes-lost': refused('failedPrecondition'),
+  /** An operator has closed the cluster for writes. */
+  'read-only': notDone('unavailable'),
 
   // Limits.
   overloaded: notDone('resourceExhausted', 'too many requests'),
@@ -149,6 +151,8 @@ export const ERRORS = {
   /** Too few voters would answer after the change. */
   'no-quorum-left': refused('failedPrecondition', 'unhealthy cluster'),
   'not-changed': refused('failedPrecondition'),
+  /** A member has not shown that its build can do what the request needs. */
+  'not-upgraded': notDone('failedPrecondition'),
   /** The leader has given up a transfer. */
   'not-handed-over': refused('failedPrecondition'),
   /** The term of a transfer has ended, but its target does not lead. */

@@ -124,6 +124,7 @@ const ROWS = {
   ChangeMember: { number: 88, route: 'write' },
   TransferLeadership: { number: 89, route: 'leaderRead' },
   Modify: { number: 90, route: 'write', http: ['relevo/kv/modify'] },
+  SetReadOnly: { number: 91, route: 'write' },
 } as const satisfies { readonly [Name in MethodName]: Row<RequestOf<Name>> };
 
 function authChange(number: number, path: string) {

@@ -281,6 +281,7 @@ export interface NodeState {
   origin?: number | undefined;
   /** True if this leader limits the rate of writes. Then a write that waits long is no sign of a failure. */
   isThrottling?: boolean | undefined;
+  isReadOnly?: boolean | undefined;
   /** The number of leases that clients have granted, if they take a quarter of the quota or more. */
   fillingLeases?: number | undefined;
   /** The part of `dataBytes` that compactions can free. */

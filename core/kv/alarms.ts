@@ -1,6 +1,6 @@
 /**
  * etcd's alarms, NOSPACE and CORRUPT, which operators activate with `operations/alarm.ts`. Active alarms are part of
- * the replicated state, and refuse the same writes as in etcd.
+ * the replicated state, and refuse the same writes as in etcd. One further alarm marks a read-only cluster.
  */
 import { AlarmType } from '#proto/generated/messages.js';
 import { Malformed, readString } from './text/json-readers.js';
@@ -15,6 +15,15 @@ export interface Alarm {
   /** An `AlarmType`, or any other number of 32 bits. */
   readonly type: number;
 }
+
+/**
+ * The cluster is read-only while this alarm is active. Its number is "RO" in ASCII. Only the leader enforces it
+ * (services/leader/read-only.ts). No list of alarms has it, or `etcdctl alarm disarm` would open the cluster.
+ */
+export const READ_ONLY_ALARM: Alarm = { member: '0', type: 21_071 };
+
+export const isReadOnlyAlarm = ({ member, type }: Alarm): boolean =>
+  type === READ_ONLY_ALARM.type && member === READ_ONLY_ALARM.member;
 
 /** The number of alarms is limited, because the first line of a snapshot lists them all. */
 export const ALARMS_MAX = 512;

@@ -6,6 +6,7 @@
  * and value only on access, so copy the pair with `plainPair`, and not with a spread.
  */
 export { alarmName } from './alarms.js';
+export { isReadOnlyChange } from './operations/alarm.js';
 export {
   BackupCheck,
   backupHead,

@@ -6,6 +6,7 @@
  * is counted in units of about a microsecond. The store never skips an entry that it cannot read, because another node
  * may have applied that entry.
  */
+import { isReadOnlyAlarm } from './alarms.js';
 import type { Auth } from './auth/auth.js';
 import { SnapshotCursor } from './snapshot/snapshot-cursor.js';
 import type { SnapshotRestorer } from './snapshot/snapshot-restorer.js';
@@ -171,6 +172,11 @@ export class Store {
 
   get highestMember(): number {
     return this.#state.highestMember;
+  }
+
+  /** Whether an operator has closed the cluster for writes. The leader enforces that, and the store does not. */
+  get isReadOnly(): boolean {
+    return this.#state.alarms.some(isReadOnlyAlarm);
   }
 
   get auth(): Auth {

@@ -26,13 +26,16 @@ export function shouldRetry(reply: Reply, answeredByNode: boolean): boolean {
 }
 
 /**
- * Whether the server had no room for the call, which should wait and try again. A new watch has no deadline that would
- * end the wait. A login is refused only while passwords are being guessed, and retries would add to that load.
+ * Whether the server had no room for the call, or is read-only. The call should then wait and try again. A new watch
+ * has no deadline that would end the wait. A login is refused only while passwords are being guessed, and retries would
+ * add to that load.
  */
 export function shouldWaitForRoom(
-  { isWatch, kind }: PendingCall,
+  { isWatch, kind, isUnsafeToRetry }: PendingCall,
   { outcome, code }: Reply,
 ): boolean {
+  // After a failover, the proxy reports this refusal with an unknown outcome.
+  if (code === 'read-only') return outcome === Outcome.notDone || !isUnsafeToRetry;
   return (
     outcome === Outcome.notDone && code === 'overloaded' && !isWatch && kind !== RequestKind.login
   );

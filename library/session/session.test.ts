@@ -306,6 +306,21 @@ describe('outcomes', () => {
     expect(bench.outcome(1)).toBe('not-done overloaded');
   });
 
+  test('a write waits for a read-only cluster, also after a lost attempt, unless a retry could apply it twice', () => {
+    const bench = new Bench().open();
+    bench.write(1);
+    for (const outcome of [Outcome.notDone, Outcome.unknown]) {
+      bench.reply(bench.take()[0], { outcome, code: 'read-only' });
+      bench.pass(100);
+    }
+    const sent = bench.take();
+    expect([sent, bench.outcome(1)]).toMatchObject([[{ sequence: 2 }], 'pending']);
+
+    bench.write(2, 0, ONCE);
+    bench.reply(bench.take()[0], { outcome: Outcome.unknown, code: 'read-only' });
+    expect(bench.outcome(2)).toMatch(/^unknown read-only/);
+  });
+
   test('refusals are passed on', () => {
     const bench = new Bench().open();
     bench.write(1);

@@ -1757,6 +1757,7 @@ export interface DescribeClusterResponse {
   compactRevision: number;
   appliedIndex: number;
   dataBytes: number;
+  isReadOnly: boolean;
 }
 export const DescribeClusterResponse: MessageType<
   DescribeClusterResponse,
@@ -1770,6 +1771,7 @@ export const DescribeClusterResponse: MessageType<
     compactRevision: 0,
     appliedIndex: 0,
     dataBytes: 0,
+    isReadOnly: false,
   }),
   [
     [1, 'header', 'message', { type: () => ResponseHeader }],
@@ -1778,8 +1780,26 @@ export const DescribeClusterResponse: MessageType<
     [4, 'compact_revision', 'uint64'],
     [5, 'applied_index', 'uint64'],
     [6, 'data_bytes', 'uint64'],
+    [7, 'is_read_only', 'bool'],
   ],
 );
+
+export interface SetReadOnlyRequest {
+  isReadOnly: boolean;
+}
+export const SetReadOnlyRequest: MessageType<SetReadOnlyRequest, SetReadOnlyRequest> = messageType(
+  'relevo.v1.SetReadOnlyRequest',
+  () => ({ isReadOnly: false }),
+  [[1, 'is_read_only', 'bool']],
+);
+
+export interface SetReadOnlyResponse {
+  header?: ResponseHeader | undefined;
+}
+export const SetReadOnlyResponse: MessageType<SetReadOnlyResponse, SetReadOnlyResponse> =
+  messageType('relevo.v1.SetReadOnlyResponse', () => ({ header: undefined }), [
+    [1, 'header', 'message', { type: () => ResponseHeader }],
+  ]);
 
 export interface MemberDescription {
   id: number;
@@ -2478,6 +2498,13 @@ export const RPCS = {
     path: '/relevo.v1.Extensions/ChangeAlarm',
     request: AlarmRequest,
     response: AlarmResponse,
+    requestStream: false,
+    responseStream: false,
+  },
+  SetReadOnly: {
+    path: '/relevo.v1.Extensions/SetReadOnly',
+    request: SetReadOnlyRequest,
+    response: SetReadOnlyResponse,
     requestStream: false,
     responseStream: false,
   },

@@ -1,6 +1,7 @@
 /** Reads the keys and the users of a running cluster, for `relevo backup` and `relevo archive`. */
 import { Auth, fromBytes, type Pair as KvPair } from '#core/kv/index.js';
 import {
+  hasCode,
   RelevoError,
   type AuthStatus,
   type Pair,
@@ -48,15 +49,16 @@ export function toStoredAuth({ enabled, revision, users, roles }: AuthStatus): A
 }
 
 /**
- * Streams all keys at `atRevision`, where 0 means the newest, as in etcd. The user's timeout applies to
+ * Streams all keys at `wantedRevision`, where 0 means the newest, as in etcd. The user's timeout applies to
  * the wait for each part.
  */
 export async function copyKeys(
   source: Source,
-  atRevision: number,
+  wantedRevision: number,
   writer: Pick<BackupWriter, 'begin' | 'add'>,
 ): Promise<RangeResult> {
   const client = await source.client();
+  const atRevision = wantedRevision || (await readFixedRevision(source));
   const { timeoutMs } = source.settings;
   const stalled = new AbortController();
   let isFlushing = false;
@@ -89,6 +91,23 @@ export async function copyKeys(
     throw new RelevoError('timeout', 'not-done', text);
   } finally {
     clearTimeout(timer);
+  }
+}
+
+/**
+ * Returns the revision of a read-only cluster, or else 0. A linearizable read of the newest keys would wait there for
+ * the deletion of each due key. A read of a given revision does not wait, and has such a key with its deadline.
+ */
+async function readFixedRevision(source: Source): Promise<number> {
+  if (source.readOptions().consistency === 'stale') return 0;
+  const { cluster } = await source.client();
+  try {
+    const { isReadOnly, revision } = await cluster.readOnly(source.callOptions());
+    return isReadOnly ? revision : 0;
+  } catch (error) {
+    // The back end is etcd.
+    if (hasCode(error, 'unimplemented')) return 0;
+    throw error;
   }
 }
 

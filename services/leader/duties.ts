@@ -40,6 +40,8 @@ export interface LeaderView {
   readonly expiring: SessionTable & LeaseTable & Logins & DueKeys;
   /** In ms since 1970. Only the deadlines of keys depend on it. */
   readonly wallClockMs: number;
+  /** Whether the cluster is read-only, or may be. Keys and leases then stay, but sessions and logins expire. */
+  readonly isReadOnly?: boolean;
 }
 
 export function createView(
@@ -145,7 +147,9 @@ export class LeaderDuties {
     this.#nextCheckAt = now + CHECK_EVERY_MS;
     const commands = [
       ...this.#collectExpiries(view, now),
-      ...this.keys.poll(view.expiring, view.lastIndex, view.wallClockMs),
+      ...(view.isReadOnly === true
+        ? []
+        : this.keys.poll(view.expiring, view.lastIndex, view.wallClockMs)),
       ...this.#planCompaction(view, now),
     ];
     const revisions = view.history.revision - view.history.compactedRevision;
@@ -191,7 +195,7 @@ export class LeaderDuties {
     const { expiring } = view;
     const commands = [
       ...this.sessions.poll(expiring, now),
-      ...this.leases.poll(expiring, now),
+      ...(view.isReadOnly === true ? [] : this.leases.poll(expiring, now)),
       ...this.logins.poll(expiring, now),
     ];
     this.#hasProposedExpiries = commands.length > 0;

@@ -9,7 +9,6 @@
  */
 import {
   listKeyRanges,
-  setsDeadline,
   WantedKeys,
   type ByteString,
   type ExpireKey,
@@ -17,14 +16,11 @@ import {
   type Store,
   type WriteOperation,
 } from '#core/kv/index.js';
-import { logIndex, type RaftView } from '#core/raft/index.js';
 
 /** A watch gets the deletions of one entry in one message, and gRPC's clients accept 4 MiB by default. */
 const BATCH_LIMITS = { keysMax: 1_000, bytesMax: 512 * 1024 };
 /** The log has at most this many batches that are not applied. So writes and leases never wait behind all due keys. */
 const BATCHES_MAX = 8;
-/** A new leader looks for deadlines in this many unapplied entries. If it has more, it assumes that they set some. */
-const INHERITED_ENTRIES_MAX = 2_000;
 const NO_COMMANDS: readonly ExpireKey[] = [];
 
 export type DueKeys = Pick<Store, 'appliedIndex' | 'countDueBatches' | 'isKeyDue'>;
@@ -103,16 +99,6 @@ export class KeyExpiry {
       timeMs >= unknownFromMs || store.isKeyDue(key, timeMs);
     return expireEach([...keys].filter(mayBeDue), timeMs);
   }
-}
-
-/** Returns the index of the last unapplied entry that may give a key a deadline, or 0. */
-export function findInheritedDeadline(raft: RaftView, appliedIndex: number): number {
-  const isShort =
-    appliedIndex >= Math.max(raft.firstIndex - 1, raft.lastIndex - INHERITED_ENTRIES_MAX);
-  if (!isShort) return raft.lastIndex;
-
-  const entries = raft.entriesBetween(logIndex(appliedIndex), raft.lastIndex);
-  return entries.findLast(({ body }) => body.kind === 'command' && setsDeadline(body))?.index ?? 0;
 }
 
 function expireEach(keys: readonly ByteString[], timeMs: number): ExpireKey[] {

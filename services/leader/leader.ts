@@ -18,6 +18,7 @@ import {
   epochIdFrom,
   isCommand,
   isWrite,
+  setsDeadline,
   type Applied,
   type ByteString,
   type ClusterContext,
@@ -38,12 +39,14 @@ import { validateRequest, wrongKindRefusal } from '#services/replica/validation.
 import { CatchUp, type CatchUpDependencies } from './catch-up.js';
 import { createView, LeaderDuties, type LeaderView } from './duties.js';
 import { Handover, type HandoverDependencies } from './handover.js';
-import { findInheritedDeadline, KeyExpiry } from './key-expiry.js';
+import { findInherited } from './inherited-entries.js';
+import { KeyExpiry } from './key-expiry.js';
 import { MemberChanges } from './member-changes.js';
 import { MemberRecords } from './member-records.js';
 import { PasswordChecks } from './password-checks.js';
 import type { PasswordJobs } from './password-jobs.js';
 import { Proposals } from './proposals.js';
+import { ReadOnly } from './read-only.js';
 import { Sessions } from './sessions.js';
 import type { LogGrowth } from './snapshot-schedule.js';
 import { Transfers } from './transfers.js';
@@ -63,7 +66,10 @@ export interface LeaderDependencies {
   readonly cluster: Pick<ClusterContext, 'list' | 'describe'>;
   /** The id of this node's data directory. */
   readonly storeId: string;
-  readonly members: { readonly connected: ReadonlyMap<NodeId, Member> };
+  readonly members: {
+    readonly connected: ReadonlyMap<NodeId, Member>;
+    knowsReadOnly(node: NodeId): boolean;
+  };
   readonly applier: {
     readonly store: Store;
     readonly hasEntries: boolean;
@@ -91,6 +97,7 @@ export class Leader implements LeaderForReads {
   readonly #dependencies: LeaderDependencies;
   readonly #limits: RequestLimits;
   readonly #checks: WriteChecks;
+  readonly #readOnly: ReadOnly;
   readonly #sessions: Sessions;
   readonly #memberChanges: MemberChanges;
   readonly #memberRecords: MemberRecords;
@@ -109,11 +116,12 @@ export class Leader implements LeaderForReads {
     this.#dependencies = dependencies;
     this.#limits = { ...config.limits, leaseTtlMin: Math.ceil(leaseMsMin / 1_000) };
 
-    const keys = new KeyExpiry(findInheritedDeadline(raft, store.appliedIndex));
+    const keys = new KeyExpiry(findInherited(raft, store.appliedIndex, setsDeadline));
     const duties = (this.duties = new LeaderDuties(config.leader, now, keys));
     const proposals = (this.proposals = new Proposals(ports, counters, replies));
     const transfers = (this.transfers = new Transfers(dependencies));
     this.writes = new Writes({ config, counters, replies, proposals, duties });
+    this.#readOnly = new ReadOnly({ ...dependencies, proposals, writes: this.writes });
     this.#sessions = new Sessions({ config, ports, replies, proposals, duties });
     this.#checks = new WriteChecks({ ports, replies, proposals, sessions: this.#sessions });
     this.passwords = new PasswordChecks({ ...dependencies, proposals, checks: this.#checks });
@@ -147,7 +155,10 @@ export class Leader implements LeaderForReads {
   accept(source: WriteSource, request: Request, context: RequestContext, now: number): void {
     const { ports, replies } = this.#dependencies;
     const { auth } = context.store;
-    if (!context.hasAppliedOwnTerm && dependsOnLogins(request, context)) {
+    if (
+      !context.hasAppliedOwnTerm &&
+      (!this.#readOnly.isOpen || dependsOnLogins(request, context))
+    ) {
       this.writes.postpone(source, request, now);
       return;
     }
@@ -187,7 +198,7 @@ export class Leader implements LeaderForReads {
     }
 
     const write = this.#checks.admit(source, request, operation, context, now);
-    if (write === null) return;
+    if (write === null || !this.#readOnly.admit(source, request, write, now)) return;
 
     if (setsPassword && parsed.password !== null)
       this.passwords.setPassword(source, request, write, parsed.password, context.store, now);
@@ -337,7 +348,8 @@ export class Leader implements LeaderForReads {
   #createView(wallClockMs = 0): LeaderView {
     const { raft, applier } = this.#dependencies;
     const growth = applier.growth(raft.snapshot?.size ?? 0);
-    return createView(applier.store, raft.lastIndex, growth, wallClockMs);
+    const view = createView(applier.store, raft.lastIndex, growth, wallClockMs);
+    return { ...view, isReadOnly: !this.#readOnly.isOpen };
   }
 
   onGreeting(): void {
@@ -355,6 +367,7 @@ export class Leader implements LeaderForReads {
   /** Proposes the deletion of due keys before the next check, if a request waits and nothing else is queued. */
   expireWantedKeys(): void {
     if (!this.duties.keys.isUrgent || this.proposals.queued.length > 0) return;
+    if (!this.#readOnly.isOpen) return;
     const { raft, applier } = this.#dependencies;
     for (const command of this.duties.keys.poll(applier.store, raft.lastIndex, this.#readClock()))
       this.proposals.addOwnCommand(command);

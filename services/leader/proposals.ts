@@ -12,6 +12,7 @@ import { IdMap } from '#core/collections/id-map.js';
 import {
   checkedText,
   checkText,
+  isReadOnlyChange,
   limitedText,
   type Command,
   type CommandProblem,
@@ -50,6 +51,7 @@ export class Proposals {
   readonly #deadlines = new Heap<null>();
   #openingSessionCount = 0;
   #hasMemberChange = false;
+  #readOnlyChangeCount = 0;
   /** It stays here until it is applied or has failed. */
   #long: LongProposal<Proposal> | null = null;
   #bytes = 0;
@@ -107,6 +109,11 @@ export class Proposals {
   /** Whether a change of a member is queued, or in the log and not applied yet. There is at most one. */
   get hasMemberChange(): boolean {
     return this.#hasMemberChange;
+  }
+
+  /** Whether an unapplied proposal closes the cluster for writes, or opens it. */
+  get hasReadOnlyChange(): boolean {
+    return this.#readOnlyChangeCount > 0;
   }
 
   /** Queues the command of a client. If the command cannot be encoded, the request is refused. */
@@ -171,6 +178,7 @@ export class Proposals {
     this.#bytes += bytes;
     if (command.kind === 'open-session') this.#openingSessionCount += 1;
     if (isMemberChange(command)) this.#hasMemberChange = true;
+    if (changesReadOnly(command)) this.#readOnlyChangeCount += 1;
     const deadlineMs = deadlineSetBy(command);
     const deadline = deadlineMs === null ? null : this.#deadlines.add(deadlineMs, null);
     // A copy with `...source` would have its own hidden class in V8, which slows down property access.
@@ -255,6 +263,7 @@ export class Proposals {
     if (deadline !== null) this.#deadlines.remove(deadline);
     if (command.kind === 'open-session') this.#openingSessionCount -= 1;
     if (isMemberChange(command)) this.#hasMemberChange = false;
+    if (changesReadOnly(command)) this.#readOnlyChangeCount -= 1;
   }
 
   #refuse(source: WriteSource, problem: CommandProblem): void {
@@ -304,6 +313,8 @@ export class Proposals {
       Number(this.#hasMemberChange),
       changes.length,
     );
+    const switches = proposals.filter(({ command }) => changesReadOnly(command));
+    checkEqual('the changes of read-only are counted', this.#readOnlyChangeCount, switches.length);
   }
 }
 
@@ -311,6 +322,9 @@ function deadlineSetBy(command: Command): number | null {
   if (command.kind !== 'write' || command.operation.kind !== 'modify') return null;
   return command.operation.ttlMs > 0 ? (command.timeMs ?? 0) + command.operation.ttlMs : null;
 }
+
+const changesReadOnly = (command: Command): boolean =>
+  command.kind === 'write' && isReadOnlyChange(command.operation);
 
 const isMemberChange = (command: Command): boolean =>
   command.kind === 'write' && command.operation.kind === 'change-member';

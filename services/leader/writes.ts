@@ -169,10 +169,12 @@ export class Writes {
   /**
    * Whether the writes that are not applied yet fill their part of the memory. Near the quota the window shrinks.
    * Otherwise a burst of overwrites would fill the quota with history, before the leader can compact that history.
+   * The window is also shut until the leader knows whether the cluster is read-only (`read-only.ts`).
    */
   #isWindowFull({ store, isDiskBehind }: RequestContext): boolean {
-    const { bytes, hasLongCommand } = this.#dependencies.proposals;
-    if (isDiskBehind === true || hasLongCommand || bytes >= this.#windowBytes) return true;
+    const { bytes, hasLongCommand, hasReadOnlyChange } = this.#dependencies.proposals;
+    if (isDiskBehind === true || hasLongCommand || hasReadOnlyChange) return true;
+    if (bytes >= this.#windowBytes) return true;
     if (bytes < FULL_STORE_WINDOW_BYTES) return false;
     return bytes >= (store.quota - store.memory) * WINDOW_FRACTION_OF_FREE_QUOTA;
   }

@@ -490,7 +490,7 @@ export class Replica {
 
   #onGreeting(event: ReplicaEvent & { type: 'peer-greeted' }): void {
     const { peer, storeId, name, address, capacity } = event;
-    this.#members.onGreeting(peer, { storeId, name, address, capacity });
+    this.#members.onGreeting(peer, { storeId, name, address, capacity }, event.knowsReadOnly);
     this.#leader?.onGreeting();
     this.#catchUpEvents.onGreeting(peer);
     this.#stateCheck.resendTo(peer);

@@ -141,6 +141,7 @@ function drawWith(seed: number, overrides: PlanOverrides): Plan {
       inquiresInWrites: random.chance(0.5),
     }),
     tokenClients: overrides.kinds === undefined ? ownRandom(seed, 'tokens').pick([0, 2]) : 0,
+    closesCluster: overrides.kinds === undefined && ownRandom(seed, 'read-only').chance(0.2),
     replaySliceMs: overrides.kinds === undefined ? ownRandom(seed, 'replay').pick([1, 5, 20]) : 0,
     ...fixed,
   };

@@ -89,6 +89,8 @@ export interface Plan {
   readonly hasUsers?: boolean;
   /** Clients that change members and move the leadership, if there are users. Absent: none. */
   readonly maintainers?: number;
+  /** An operator makes the cluster read-only from time to time. Absent: no. */
+  readonly closesCluster?: boolean;
   /** A client grants rights and revokes them, if there are users. Absent: no. */
   readonly revokesRights?: boolean;
   /** Calls of etcd's API reserve so much of a proxy's memory that they must wait for each other. Absent: no. */

@@ -240,7 +240,7 @@ export class SimulatedProxy extends Process {
     );
     this.identity = this.createIdentity();
     this.streams = this.createStreams();
-    if (plan.etcdClients !== undefined || plan.hasUsers === true)
+    if (plan.etcdClients !== undefined || plan.hasUsers === true || plan.closesCluster === true)
       this.api = this.makeApi(this.streams);
     for (const link of this.links) this.dial(link);
   }

@@ -51,6 +51,7 @@ const SIMPLER: readonly Partial<Plan>[] = [
   { historyRevisions: 10_000 },
   { capacity: 0 },
   { maintainers: 0 },
+  { closesCluster: false },
   { hasUsers: false },
   { etcdClients: undefined, hasUsers: false },
   { diskMsMean: 1 },

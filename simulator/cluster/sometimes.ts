@@ -31,6 +31,7 @@ export const SOMETIMES: readonly string[] = [
   'call not-done',
   'call unknown',
   'tokens seen',
+  'operator: read-only on',
   'snapshot abandoned',
   'snapshot in quarantine',
   'snapshot in several pieces',

@@ -4,6 +4,7 @@ import { NODE_EDITS } from './edits/node.js';
 import { PROXY_EDITS } from './edits/proxy.js';
 import { PROMISE_EDITS } from './edits/promises.js';
 import { DUE_KEY_EDITS } from './edits/due-keys.js';
+import { READ_ONLY_EDITS } from './edits/read-only.js';
 import { DECISION_EDITS } from './edits/decisions.js';
 import { RARE_PATH_EDITS } from './edits/rare-paths.js';
 import { REST_EDITS } from './edits/rest.js';
@@ -29,6 +30,7 @@ const EDITS = [
   LEASE_EDITS,
   WATCH_EDITS,
   REQUEST_EDITS,
+  READ_ONLY_EDITS,
 ];
 
 /**

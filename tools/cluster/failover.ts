@@ -51,7 +51,7 @@ interface Takeover {
   readonly electedMs: number;
   /**
    * When the first write was acknowledged that was sent after the old leader had ended or was paused. It is null if
-   * the user may not write.
+   * the user may not write, or the cluster is read-only.
    */
   readonly firstWriteMs: number | null;
   /** How long that write waited in the proxy. It is null without a write, or if the proxy has not logged it. */
@@ -77,7 +77,8 @@ export async function endNode(
   const oldStatus = await cluster.anyStatus().catch(() => null);
   const oldLeader = oldStatus === null ? null : findLeader(oldStatus);
   const wasLeader = oldLeader?.nodeId === node.id;
-  const probe = wasLeader ? { oldTerm: oldLeader.term, client: await connect() } : null;
+  const isReadOnly = oldStatus?.health.isReadOnly === true;
+  const probe = wasLeader ? { oldTerm: oldLeader.term, client: await connect(), isReadOnly } : null;
   const logs = new Map(
     [...cluster.nodes, ...cluster.proxies].map((each) => [
       each.name,
@@ -198,6 +199,7 @@ async function sendSignal(
 interface Measurement {
   readonly cluster: Cluster;
   readonly oldTerm: number;
+  readonly isReadOnly: boolean;
   readonly sent: { readonly atMs: number; readonly wallMs: number };
   /** The time limit of the measurement. */
   readonly deadlineMs: number;
@@ -269,12 +271,13 @@ function findElectionTime(log: LogReader | undefined, wonTerm: number): number |
 }
 
 /**
- * Returns when a write was acknowledged; null if `signal` was aborted first, or the user may not write.
+ * Returns when a write was acknowledged; null if `signal` was aborted first, or no write is allowed.
  * The write deletes a key that never exists, so the write goes through the log but changes nothing.
  * The loop is needed because an election may take longer than the proxy keeps a write in its queue.
  */
 async function waitForFirstWrite(measurement: Measurement): Promise<number | null> {
-  const { client, deadlineMs, signal } = measurement;
+  const { client, deadlineMs, signal, isReadOnly } = measurement;
+  if (isReadOnly) return null;
   for (;;) {
     const timeoutMs = Math.max(1, Math.round(deadlineMs - performance.now()));
     try {

@@ -107,6 +107,7 @@ const ROWS = [
   row('Snapshot', {}, 'root'),
   row('ChangeAlarm', { action: 1, alarm: 1 }, 'root'),
   row('ChangeMember', { action: 'remove', id: 2 }, 'root'),
+  row('SetReadOnly', { isReadOnly: true }, 'root'),
   row('TransferLeadership', {}, 'root'),
   ...Object.keys(PURPOSES).map((purpose) =>
     row('CheckRights', { purpose }, purpose === 'status' ? [] : 'root'),

@@ -6,6 +6,7 @@ const PREFIXES = {
   'begin-epoch': '"begin-epoch":',
   member: '"member":',
   modify: '"modify":',
+  alarm: '"alarm":',
   auth: '"auth":',
   'enable-auth': '"auth":{"change":"enable"',
 };

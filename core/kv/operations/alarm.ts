@@ -1,10 +1,18 @@
 /**
  * The write behind etcd's `Alarm` call: it activates or deactivates an alarm. The write passes through the log, because
- * an active alarm refuses writes on all nodes (`../alarms.ts`). `definition.ts` explains the parts of an operation.
+ * an active alarm refuses writes on all nodes (`../alarms.ts`). `SetReadOnly` is the same write, for one fixed alarm.
+ * `definition.ts` explains the parts of an operation.
  */
 import { AlarmAction, AlarmType } from '#proto/generated/messages.js';
 import { int64Of } from '../../protobuf/index.js';
-import { ALARM_FIELDS, alarmName, ALARMS_MAX, type Alarm } from '../alarms.js';
+import {
+  ALARM_FIELDS,
+  alarmName,
+  ALARMS_MAX,
+  isReadOnlyAlarm,
+  READ_ONLY_ALARM,
+  type Alarm,
+} from '../alarms.js';
 import * as text from '../text/json-fields.js';
 import { refused } from '../refusal.js';
 import type { WriteDefinition } from './definition.js';
@@ -23,7 +31,7 @@ export interface AlarmResult {
   readonly isListed: boolean;
 }
 
-export const alarm: WriteDefinition<AlarmChange, AlarmResult, 'ChangeAlarm'> = {
+export const alarm: WriteDefinition<AlarmChange, AlarmResult, 'ChangeAlarm' | 'SetReadOnly'> = {
   kind: 'alarm',
   parse: {
     ChangeAlarm({ action, memberID, alarm: type }) {
@@ -32,16 +40,22 @@ export const alarm: WriteDefinition<AlarmChange, AlarmResult, 'ChangeAlarm'> = {
         ? { kind: 'alarm', activates, member: String(memberID), type }
         : refused('invalid', `the action is ${action}; send ACTIVATE or DEACTIVATE.`);
     },
+    SetReadOnly: ({ isReadOnly }) => ({ kind: 'alarm', activates: isReadOnly, ...READ_ONLY_ALARM }),
   },
 
   authorize: (_, rights) => rights.requireRoot(),
   isAudited: () => true,
-  action: ({ activates }) => (activates ? 'activate alarm' : 'deactivate alarm'),
-  subject: ({ type, member }) => `${alarmName(type)} of member ${member}`,
+  action(change) {
+    if (isReadOnlyAlarm(change)) return describeReadOnly(change);
+    return change.activates ? 'activate alarm' : 'deactivate alarm';
+  },
+  subject: (change) => (isReadOnlyAlarm(change) ? '' : describeAlarm(change)),
 
   text: text.operation<AlarmChange>('alarm', { activates: text.flag('active'), ...ALARM_FIELDS }),
-  describe: ({ activates, type, member }) =>
-    `${activates ? 'activate' : 'deactivate'} the alarm ${alarmName(type)} of member ${member}`,
+  describe: (change) =>
+    isReadOnlyAlarm(change)
+      ? describeReadOnly(change)
+      : `${change.activates ? 'activate' : 'deactivate'} the alarm ${describeAlarm(change)}`,
 
   *execute({ activates, member, type }, state) {
     const { revision } = state.keyspace;
@@ -66,6 +80,19 @@ export const alarm: WriteDefinition<AlarmChange, AlarmResult, 'ChangeAlarm'> = {
     alarms: isListed ? [alarmMessage(change)] : [],
   }),
 };
+
+/** Whether the operation closes the cluster for writes, or opens it. */
+export function isReadOnlyChange(operation: { readonly kind: string }): operation is AlarmChange {
+  return operation.kind === 'alarm' && isReadOnlyAlarm(operation as AlarmChange);
+}
+
+function describeAlarm({ type, member }: Alarm): string {
+  return `${alarmName(type)} of member ${member}`;
+}
+
+function describeReadOnly({ activates }: AlarmChange): string {
+  return `read-only ${activates ? 'on' : 'off'}`;
+}
 
 export function alarmMessage({ member, type }: Alarm) {
   return { memberID: int64Of(BigInt(member)), alarm: type };

@@ -3,6 +3,7 @@
  * health checks, and etcd's calls for operators. `definition.ts` explains the parts of a query.
  */
 import { AlarmType, type TransferLeadershipRequest } from '#proto/generated/messages.js';
+import { isReadOnlyAlarm } from '../alarms.js';
 import { alarmMessage } from './alarm.js';
 import type { QueryDefinition } from './definition.js';
 import { estimateMemory, type State } from '../state.js';
@@ -30,6 +31,7 @@ export const describeCluster: QueryDefinition<
     compactRevision: state.keyspace.compacted,
     appliedIndex,
     dataBytes: estimateMemory(state),
+    isReadOnly: state.alarms.some(isReadOnlyAlarm),
   }),
 };
 
@@ -67,7 +69,8 @@ export const transferLeadership: QueryDefinition<
 
 /** Lists the alarms that operators have activated. At the quota, the list also has NOSPACE for the smallest member. */
 function listActiveAlarms(state: State) {
-  const { alarms, members, quota } = state;
+  const { members, quota } = state;
+  const alarms = state.alarms.filter((alarm) => !isReadOnlyAlarm(alarm));
   if (estimateMemory(state) < quota) return alarms.map(alarmMessage);
   const smallest = [...members].filter(([, { capacity }]) => capacity === quota).map(([id]) => id);
   const full = { member: String(Math.min(...smallest)), type: AlarmType.NOSPACE };

@@ -47,6 +47,7 @@ export const PICTURE: Disclosure = {
         'votersCounted',
         'failuresTolerated',
         'statesDiffer',
+        'isReadOnly',
       ]),
     certificateWarning:
       status.certificateWarning &&

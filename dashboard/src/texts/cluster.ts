@@ -247,6 +247,14 @@ export const CLUSTER_TEXTS = {
   'read-index-retry': ['consulta de lectura', 'demande de lecture'],
   'faults are active': ['hay fallos activos', 'des pannes sont actives'],
   'remove all faults': ['quitar todos los fallos', 'supprimer toutes les pannes'],
+  'The cluster is read-only.': [
+    'El clúster es de solo lectura.',
+    'Le cluster est en lecture seule.',
+  ],
+  'Nothing is written, and nothing expires, until an operator runs:': [
+    'Nada se escribe ni caduca hasta que un operador ejecute:',
+    'Rien n’est écrit et rien n’expire jusqu’à ce qu’un opérateur lance :',
+  ],
   'The data differs between nodes.': [
     'Los datos difieren entre los nodos.',
     'Les données diffèrent entre les nœuds.',

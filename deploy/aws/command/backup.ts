@@ -33,7 +33,8 @@ export async function backup(cluster: Cluster, file: string): Promise<void> {
     output.abandon();
   }
   console.log(
-    `Saved ${file}. After \`down\`, this makes a new cluster from it: ${COMMAND} up --restore ${shellQuote(file)}`,
+    `Saved ${file}. After \`down\`, this makes a new cluster from it: ${COMMAND} up --restore ${shellQuote(file)}\n` +
+      `It lacks later writes. For a move that loses none, make the backup after: ${COMMAND} client read-only on`,
   );
 }
 

@@ -42,12 +42,19 @@ async function warnOfStoppedArchive(cluster: Cluster): Promise<void> {
   );
 }
 
-/** The archiver saves its last changes when it stops, and needs the nodes for that. */
+/**
+ * The archiver saves its last changes when it stops, and needs the nodes for that. The writes must end first, because
+ * programs could go on until the last node is terminated.
+ */
 async function stopArchiver(cluster: Cluster): Promise<void> {
-  await cluster
-    .runOrThrow(ARCHIVER_HOST, 'sudo systemctl stop relevo-archive')
-    .catch((error: unknown) => {
+  const steps = [
+    [cluster.client, 'relevo read-only on --timeout 10s', 'The cluster cannot be made read-only'],
+    [ARCHIVER_HOST, 'sudo systemctl stop relevo-archive', 'The archiver cannot be reached'],
+  ] as const;
+  for (const [host, line, problem] of steps) {
+    await cluster.runOrThrow(host, line).catch((error: unknown) => {
       if (!(error instanceof Failure)) throw error;
-      console.log('The archiver cannot be reached, so the archive may lack the last writes.');
+      console.log(`${problem}, so the archive may lack the last writes.`);
     });
+  }
 }

@@ -68,7 +68,14 @@ function computeHealth(nodes: readonly NodeView[], leadership: Leadership | null
     votersCounted,
     failuresTolerated: serves ? Math.max(0, votersCounted - majority) : 0,
     ...(nodes.some((node) => checkStateDifference(node) !== null) && { statesDiffer: true }),
+    ...(isReadOnly(nodes) && { isReadOnly: true }),
   };
+}
+
+/** The node that has applied the most has the newest state. */
+function isReadOnly(nodes: readonly NodeView[]): boolean {
+  const states = nodes.flatMap(({ state }) => state ?? []);
+  return states.sort((a, b) => b.appliedIndex - a.appliedIndex)[0]?.isReadOnly === true;
 }
 
 /**
@@ -94,10 +101,12 @@ export function healthText({
   votersCounted,
   failuresTolerated,
   writesLost,
+  isReadOnly,
 }: ClusterHealth): string {
   if (writesLost !== undefined) return `unavailable: ${reasonOf(writesLost)}`;
   const counted = `${votersCounted} of ${voters} voters are healthy`;
   if (!serves) return `unavailable: ${counted}; writes need a leader and a majority`;
+  if (isReadOnly === true) return `read-only: ${counted}; an operator has stopped all writes`;
   if (failuresTolerated > 0)
     return `available: ${counted}; writes continue if ${failuresTolerated} ${failuresTolerated === 1 ? 'fails' : 'fail'}`;
   return `available: ${counted}; one more failure stops writes`;

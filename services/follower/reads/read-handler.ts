@@ -503,7 +503,7 @@ export class ReadHandler {
   #waitForDueKeys(read: WaitingRead, { store, leadership }: AnswerContext, now: number): boolean {
     const { operation, linearizable, leaderTimeMs = 0 } = read;
     if (leaderTimeMs < store.earliestDeadlineMs || !linearizable) return false;
-    const keys = store.findDueKeys(listKeysRead(operation), leaderTimeMs);
+    const keys = store.findDueKeys(listKeysRead(operation, store), leaderTimeMs);
     if (keys === null) return false;
 
     if (leadership === null) this.dueKeys.add(keys);
@@ -512,8 +512,10 @@ export class ReadHandler {
     if (this.#replies.open.isCancelled(read)) this.#replies.cancelled(read);
     else if (now < read.dueAt) this.#postponed.push(read);
     else {
-      const message =
-        'the read needs keys whose time to live has ended, and their deletion is not finished; ask again.';
+      const cause = store.isReadOnly
+        ? 'a read-only cluster cannot delete them; use a stale read, or ask again after: relevo read-only off'
+        : 'their deletion is not finished; ask again.';
+      const message = `the read needs keys whose time to live has ended, and ${cause}`;
       this.#replies.notDone(read, 'timeout', message);
     }
     return true;
@@ -654,9 +656,12 @@ function isRead(operation: AnyOperation | Refused): operation is WaitingRead['op
   return kind === 'range' || kind === 'txn' || kind === 'save-snapshot' || isQuery(operation);
 }
 
-/** A watch shows the log, in which a due key still exists. */
-function listKeysRead(operation: WaitingRead['operation']): KeyRange[] {
-  if (operation.kind === 'save-snapshot') return [{ key: '\0', end: '\0' }];
+/**
+ * A watch shows the log, in which a due key still exists. A snapshot of a read-only cluster would wait in vain, so it
+ * carries such keys with their deadlines.
+ */
+function listKeysRead(operation: WaitingRead['operation'], { isReadOnly }: Store): KeyRange[] {
+  if (operation.kind === 'save-snapshot') return isReadOnly ? [] : [{ key: '\0', end: '\0' }];
   return operation.kind === 'range' || operation.kind === 'txn' ? listKeyRanges(operation) : [];
 }
 

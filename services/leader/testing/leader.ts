@@ -23,7 +23,7 @@ export function createLeader(parts: Parts, store: Store, keptSnapshots: number[]
         list: () => ({ members: [], lastIndex: 0, firstVoters: [], nextId: 2 }),
       },
       storeId: 'store',
-      members: { connected: new Map() },
+      members: { connected: new Map(), knowsReadOnly: () => true },
       applier: {
         store,
         hasEntries: false,

@@ -77,6 +77,7 @@ export function buildState(view: StatusView): NodeState {
     timeout: describeTimeout(view),
     electionTimeoutMs: Math.ceil(estimateElectionMs(view)),
     ...(view.isThrottling === true && { isThrottling: true }),
+    ...(store.isReadOnly && { isReadOnly: true }),
     ...(difference && { stateDifference: describeDifference(difference) }),
   };
 }

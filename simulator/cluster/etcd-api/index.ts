@@ -1,6 +1,7 @@
 /** The clients of etcd's API in one world. */
 import type { Invariants } from '../invariants/index.js';
 import type { LeaseTerms } from '../invariants/lease-terms.js';
+import { ReadOnlyPhases } from '../invariants/read-only-phases.js';
 import type { History, ReferenceStore } from '../oracle/index.js';
 import { ownRandom } from '../plan.js';
 import type { Environment } from '../process.js';
@@ -10,6 +11,7 @@ import { Administrator } from './administrator.js';
 import { ApiCaller } from './caller.js';
 import type { Candidates } from './candidates.js';
 import type { ApiClient, ClientSetup } from './client.js';
+import { Closer } from './closer.js';
 import { Contender } from './contender.js';
 import { Inquirer } from './inquirer.js';
 import { Intruder } from './intruder.js';
@@ -77,5 +79,7 @@ export function makeApiClients(
   for (let at = 1; at <= inquirers; at++) {
     clients.push(new Inquirer(setup(`inquirer${at}`), reference, terms, world.invariants.changes));
   }
+  if (plan.closesCluster === true)
+    clients.push(new Closer(setup('closer'), new ReadOnlyPhases(reference)));
   return clients;
 }

@@ -109,7 +109,7 @@ export class KeyDeadlines {
     while (leader.lastIndex < lastIndex)
       leader.madeAt.set(++leader.lastIndex, [clockMs, leader.lastClockMs]);
     leader.lastClockMs = clockMs;
-    const mayPropose = failure === null && raft.transferTarget === null;
+    const mayPropose = failure === null && raft.transferTarget === null && !store.isReadOnly;
     leader.round.earliestClockMs = mayPropose ? Math.min(leader.round.earliestClockMs, clockMs) : 0;
     if (now < leader.round.endsAt || store.appliedIndex < leader.round.index) return;
     // A deposed leader does not know the newest keys.

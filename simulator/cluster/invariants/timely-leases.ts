@@ -35,7 +35,8 @@ export class TimelyLeases {
   /** The node has run for this time. `leases` are the committed ones. */
   ran(ms: number, clock: number, leases: readonly LeaseView[]): void {
     const { raft, store, failure, monitor } = this.replica;
-    const mayPropose = raft.role === 'leader' && raft.transferTarget === null && failure === null;
+    const leads = raft.role === 'leader' && raft.transferTarget === null && failure === null;
+    const mayPropose = leads && !store.isReadOnly;
     if (!mayPropose) this.idleMs.clear();
     if (!mayPropose || store.appliedIndex < raft.lastIndex) return;
 

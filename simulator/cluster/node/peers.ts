@@ -126,6 +126,7 @@ export class NodePeers {
       capacity: capacityOf(this.world.plan, peer),
       hasHistory,
       mustJoin,
+      knowsReadOnly: true,
     };
     this.owner.step({ type: 'peer-greeted', peer, ...said });
   }

@@ -73,6 +73,14 @@ export class ReferenceStore {
     return (this.store.read(range) as RangeResult).pairs;
   }
 
+  get isReadOnly(): boolean {
+    return this.store.isReadOnly;
+  }
+
+  get authRevision(): number {
+    return this.store.auth.tables.revision;
+  }
+
   get leases(): readonly LeaseView[] {
     return this.store.leases();
   }

@@ -15,6 +15,7 @@ const CALLS_PER_BURST = 20;
 /** An attacker must never get the status OK from these. Not all of them change something that the inspector sees. */
 const ONLY_ROOT = new RegExp(
   '/(?:Member(?:Add|Remove|Update|Promote)|ChangeMember|ChangeAlarm|MoveLeader|TransferLeadership|Compact|Snapshot|' +
+    'SetReadOnly|' +
     'HashKeys|Auth(?:Enable|Disable)|(?:User|Role)(?:Add|Delete|List|Change|Grant|Revoke)\\w*)$|Observer/|Peer/',
 );
 

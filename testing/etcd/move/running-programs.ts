@@ -1,6 +1,7 @@
 /**
  * Follows "Keep your programs running" in docs/moving.md. Relevo's library and etcd's Go client (in etcdctl) each have
  * a login, a watch and a lock, and the library writes all the time. Neither is restarted while the data moves to etcd.
+ * During the move, the leader dies, and a key falls due.
  */
 import { deepStrictEqual, equal } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -13,8 +14,10 @@ import { run, startEtcd, type Programs, type Store } from './stores.js';
 
 /** The leases and the timeouts must be longer than the pause. */
 const PATIENCE_SECONDS = 600;
-const ROOT_USER = 'root:secret';
+const ROOT = { name: 'root', password: 'secret' };
+const ROOT_USER = `${ROOT.name}:${ROOT.password}`;
 const WRITE_INTERVAL_MS = 10;
+const TOKEN_SECONDS = 1;
 
 /** Moves `mib` of values, and prints the pause. Rejects if a program notices more than that. */
 export async function moveRunningPrograms(
@@ -26,7 +29,6 @@ export async function moveRunningPrograms(
     dataDirectory: join(folder, 'nodes'),
     ports: 'random',
     proxies: 2,
-    environment: { DIRECT_CLIENTS: 'false' },
   });
   const [address = '', privateAddress = ''] = cluster.endpoints;
   const proxy = cluster.proxies[0]?.process;
@@ -34,7 +36,13 @@ export async function moveRunningPrograms(
   let etcd: Store | undefined;
   const move = async (onSaved: () => void): Promise<void> => {
     const file = join(folder, 'snapshot.db');
+    const operator = await Relevo.connect(privateAddress, { user: ROOT });
     await proxy.stop();
+    await operator.put('token', 'secret', { ttl: TOKEN_SECONDS });
+    await operator.cluster.setReadOnly(true);
+    await operator.close();
+    await cluster.kill((await cluster.leader()) ?? '');
+    await pause(TOKEN_SECONDS * 1_000);
     await run(
       programs.etcdctl,
       `--endpoints=${privateAddress}`,
@@ -59,9 +67,8 @@ export async function moveRunningPrograms(
     for (const line of [`user add ${ROOT_USER}`, 'user grant-role root root', 'auth enable']) {
       await run(programs.etcdctl, `--endpoints=${address}`, ...line.split(' '));
     }
-    const [name = '', password = ''] = ROOT_USER.split(':');
     const client = await Relevo.connect(address, {
-      user: { name, password },
+      user: ROOT,
       timeoutMs: PATIENCE_SECONDS * 1_000,
     });
     try {
@@ -118,7 +125,7 @@ async function useDuring(
     for (let left = 20; left > 0; left -= Number(isMoved)) {
       const [value, began] = [String(written.length), performance.now()];
       await client.put('count', value).catch(async (error: unknown) => {
-        // A snapshot has no sessions, so nobody can answer the write that was on its way when the proxy stopped.
+        // A snapshot has no sessions, so nobody can answer the write that was on its way to a dying process.
         const isUnknown = error instanceof RelevoError && error.outcome === 'unknown';
         if (!isUnknown || ++unknownWrites > 1) throw error;
         if ((await client.get('count'))?.text !== value) await client.put('count', value);
@@ -143,6 +150,7 @@ async function useDuring(
   deepStrictEqual(seen, written);
   deepStrictEqual(printed(), written);
   deepStrictEqual(await readLocks(), locks);
+  await until('etcd has deleted the due key', async () => (await client.get('token')) === null);
   equal(lock.signal.aborted, false, 'the library has lost its lock');
   equal(await client.lease.keepAliveOnce(lock.lease), PATIENCE_SECONDS);
   equal(waiter.output(), '', 'two programs have one lock');

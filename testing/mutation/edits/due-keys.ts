@@ -50,7 +50,7 @@ export const DUE_KEY_EDITS: readonly Edit[] = [
   {
     name: 'a new leader overlooks the deadlines in its log',
     file: 'services/leader/leader.ts',
-    right: 'new KeyExpiry(findInheritedDeadline(raft, store.appliedIndex))',
+    right: 'new KeyExpiry(findInherited(raft, store.appliedIndex, setsDeadline))',
     wrong: 'new KeyExpiry()',
     symptom: 'has expired without a deletion',
     course: courseOf(['crash-leader'], { ...CLIENTS, tokenClients: 12, diskMsMean: 10 }),

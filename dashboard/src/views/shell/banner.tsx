@@ -58,6 +58,15 @@ export function Banner() {
       )}
       <HealthWarning />
       <DivergenceAlarm status={status} />
+      {status?.health?.isReadOnly === true && (
+        <p class="banner warning" role="status">
+          <b>{t('The cluster is read-only.')}</b>
+          <span>
+            {t('Nothing is written, and nothing expires, until an operator runs:')}{' '}
+            <code>relevo read-only off</code>
+          </span>
+        </p>
+      )}
       <CertificateWarning status={status} />
       {faults.length > 0 && (
         <p class="banner warning" role="status">

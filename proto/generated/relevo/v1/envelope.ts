@@ -380,6 +380,8 @@ export interface NodeState {
   clockMs?: number | undefined;
   /** The ids of the members that are missing in `members`, separated by commas. Absent if there is none. */
   membersWithoutAddress?: string | undefined;
+  /** Present if the state of this node is closed for writes (Extensions.SetReadOnly). */
+  isReadOnly?: boolean | undefined;
 }
 
 /** Why a process cannot connect to nodes. */
@@ -1474,6 +1476,7 @@ function createBaseNodeState(): NodeState {
     certificateWarning: undefined,
     clockMs: undefined,
     membersWithoutAddress: undefined,
+    isReadOnly: undefined,
   };
 }
 
@@ -1586,6 +1589,9 @@ export const NodeState: MessageFns<NodeState> = {
     }
     if (message.membersWithoutAddress !== undefined) {
       writer.uint32(498).string(message.membersWithoutAddress);
+    }
+    if (message.isReadOnly !== undefined) {
+      writer.uint32(560).bool(message.isReadOnly);
     }
     return writer;
   },
@@ -1889,6 +1895,14 @@ export const NodeState: MessageFns<NodeState> = {
             }
 
             message.membersWithoutAddress = reader.string();
+            continue;
+          }
+          case 70: {
+            if (tag !== 560) {
+              break;
+            }
+
+            message.isReadOnly = reader.bool();
             continue;
           }
         }

@@ -62,6 +62,8 @@ export interface PeerGreeting {
    * Nodes with different origins refuse each other.
    */
   origin: number;
+  /** As the leader, this node would keep a read-only cluster closed (Extensions.SetReadOnly). */
+  knowsReadOnly?: boolean | undefined;
 }
 
 export interface PeerMessages {
@@ -277,6 +279,7 @@ function createBasePeerGreeting(): PeerGreeting {
     recordedAt: 0,
     recordedStores: [],
     origin: 0,
+    knowsReadOnly: undefined,
   };
 }
 
@@ -329,6 +332,9 @@ export const PeerGreeting: MessageFns<PeerGreeting> = {
     }
     if (message.origin !== 0) {
       writer.uint32(144).uint64(message.origin);
+    }
+    if (message.knowsReadOnly !== undefined) {
+      writer.uint32(240).bool(message.knowsReadOnly);
     }
     return writer;
   },
@@ -472,6 +478,14 @@ export const PeerGreeting: MessageFns<PeerGreeting> = {
             }
 
             message.origin = longToNumber(reader.uint64());
+            continue;
+          }
+          case 30: {
+            if (tag !== 240) {
+              break;
+            }
+
+            message.knowsReadOnly = reader.bool();
             continue;
           }
         }

@@ -261,6 +261,8 @@ export interface ClusterHealth {
   statesDiffer?: boolean | undefined;
   /** Why the answering proxy serves no keys, if the cluster has gone back in time. `serves` is then false. */
   writesLost?: string | undefined;
+  /** True while an operator has closed the cluster for writes. The other fields describe it as if it were open. */
+  isReadOnly?: boolean | undefined;
 }
 
 export interface MemberStatus {
@@ -2249,6 +2251,7 @@ function createBaseClusterHealth(): ClusterHealth {
     failuresTolerated: 0,
     statesDiffer: undefined,
     writesLost: undefined,
+    isReadOnly: undefined,
   };
 }
 
@@ -2271,6 +2274,9 @@ export const ClusterHealth: MessageFns<ClusterHealth> = {
     }
     if (message.writesLost !== undefined) {
       writer.uint32(50).string(message.writesLost);
+    }
+    if (message.isReadOnly !== undefined) {
+      writer.uint32(240).bool(message.isReadOnly);
     }
     return writer;
   },
@@ -2334,6 +2340,14 @@ export const ClusterHealth: MessageFns<ClusterHealth> = {
             }
 
             message.writesLost = reader.string();
+            continue;
+          }
+          case 30: {
+            if (tag !== 240) {
+              break;
+            }
+
+            message.isReadOnly = reader.bool();
             continue;
           }
         }

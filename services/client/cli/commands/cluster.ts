@@ -266,6 +266,7 @@ function printStatus(invocation: Invocation, status: Status): ExitCode {
     if (status.queued > 0) print.line(`requests that wait for a leader: ${status.queued}`);
   } else {
     print.table(COLUMNS, formatRows(status));
+    if (status.health.isReadOnly === true) print.note(healthText(status.health));
   }
   const skew = describeClockSkew(listClocks(status, status.clockAheadMs));
   if (skew !== null) print.note(`warning: ${skew}; ${CLOCK_REMEDY}`);

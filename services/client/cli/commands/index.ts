@@ -40,6 +40,7 @@ import {
   start,
   stop,
 } from './processes.js';
+import { readOnly } from './read-only.js';
 import { recover } from './recover.js';
 import { restore } from './restore.js';
 import { rolling } from './rolling.js';
@@ -107,6 +108,7 @@ export const GROUPS: readonly CommandGroup[] = [
       [transfer, 'bob', 'make another node the leader'],
       [member, 'list', 'list, add, replace or remove members'],
       [rolling, '--run COMMAND', 'restart or upgrade one node at a time'],
+      [readOnly, 'on', 'stop all writes, as for a move'],
       [backup, 'FILE', 'save all keys in a file'],
       [archive, 'run LOCATION', 'save every change, continuously'],
       [restore, 'FILE DIRECTORY', "create a node's data from a backup"],

@@ -73,6 +73,12 @@ function checkNodeList(configured: readonly NodeAddress[], views: readonly Clust
   );
 }
 
+/** `off` in the middle of a move would lose the writes that follow. */
+const READ_ONLY_WARNING = [
+  'the cluster is read-only, so writes wait or fail, and nothing expires',
+  'unless its data is moving to another cluster, run: relevo read-only off',
+] as const;
+
 /** Checks the health of the nodes, with the same definition as `relevo cluster`. */
 export function checkHealth(view: ClusterView): Finding[] {
   const { nodes, health, conflict } = view;
@@ -105,6 +111,7 @@ export function checkHealth(view: ClusterView): Finding[] {
     ...unhealthy,
     ...connectionCauses(view).map((cause) => createFinding('network', cause, '')),
     exit === ExitCode.ok ? okFinding('health', detail) : createFinding('health', detail, remedy),
+    ...(health.isReadOnly === true ? [warnFinding('writes', ...READ_ONLY_WARNING)] : []),
     ...checkQuota(view),
     ...checkHistory(view),
     checkReleases(nodes.map(({ state }) => state).filter(isSelfReport)),

@@ -397,6 +397,7 @@ export class Peers {
       nodeList,
       address: this.#ownAddress,
       capacity: this.#config.capacity,
+      knowsReadOnly: true,
     };
   }
 

@@ -66,6 +66,11 @@ export class LibraryMethods {
       const transfer = decode(METHODS[name].request, payload);
       return encode(method.response, await this.#cluster.transfer(transfer, call));
     }
+    if (name === 'SetReadOnly' || name === 'DescribeCluster')
+      throw apiError(
+        'unimplemented',
+        "only Relevo's own nodes can be read-only, and this proxy is in front of etcd",
+      );
     if (name === 'ListLeases') {
       const page = decode(METHODS[name].request, payload);
       return encode(method.response, await this.#listLeases(page, call));

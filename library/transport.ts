@@ -10,6 +10,7 @@ import { dialEnvelopeStream, type EnvelopeStreamEvents } from '#runtime/rpc/enve
 import { GREETING_TIMEOUT_MS } from '#runtime/rpc/transport/channel-options.js';
 import type { Reply, Request, Welcome } from '#core/envelope/frames.js';
 import { PROGRAM } from '#core/identity/versions.js';
+import { withRenewalLinks } from './renewal-transport.js';
 
 /**
  * The events of a link: replies come between `connected` and `lost`. No handler is called before `dial` has returned.
@@ -21,7 +22,7 @@ export interface LinkEvents {
   /** `rejected` means that the other side refused us, and would do so again. This is not called after `close()`. */
   lost(reason: string, rejected: boolean): void;
   replies(replies: readonly Reply[]): void;
-  /** Part of the handshake or of a large message has arrived, which shows that the server is alive. */
+  /** The handshake, or a slow transfer in either direction, has advanced. So the server is alive. */
   receiving?(): void;
 }
 
@@ -47,7 +48,7 @@ export function networkTransport(
   const kind = PeerKind.PEER_KIND_CLIENT;
   const greeting = { ...PROGRAM, kind, clusterId, name };
   const timeout = new ConnectTimeout(GREETING_TIMEOUT_MS);
-  return {
+  return withRenewalLinks({
     dial: (endpoint, events) => {
       const handlers: EnvelopeStreamEvents = {
         connecting: () => events.receiving?.(),
@@ -62,7 +63,7 @@ export function networkTransport(
       return dialEnvelopeStream(endpoint, greeting, handlers, { identity, timeout });
     },
     close: () => identity?.close(),
-  };
+  });
 }
 
 /** Keeps unencrypted connections on this machine. The endpoints were checked before, but a learned node was not. */

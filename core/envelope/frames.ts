@@ -279,7 +279,7 @@ export interface NodeState {
    * origin is known.
    */
   origin?: number | undefined;
-  /** True if this leader limits the rate of writes. Then a write that waits long is no sign of a failure. */
+  /** True if this leader, or a slow line to a follower, limits the rate of writes. Then a long wait is no failure. */
   isThrottling?: boolean | undefined;
   isReadOnly?: boolean | undefined;
   /** The number of leases that clients have granted, if they take a quarter of the quota or more. */

@@ -80,6 +80,12 @@ export class OutgoingCalls<Call extends OutgoingCall> {
     );
   }
 
+  /** Whether the limit on requests allows another one, and still leaves `fraction` of the limit free. */
+  leavesFree(fraction: number): boolean {
+    const limit = Math.ceil(this.#requestsMax * (1 - fraction));
+    return limit === 0 || this.unanswered + this.#withdrawn.size < limit;
+  }
+
   /** Assigns an id to the request, queues it, and returns the id. Only mutation tests pass another `nextId`. */
   start(call: Call, request: Request, now: number, nextId = incrementId): number {
     if (this.unanswered === 0) this.quietSince = now;

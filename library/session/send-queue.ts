@@ -21,6 +21,8 @@ const CALL_OVERHEAD_BYTES = 1024;
  * New writes use only this part of the server's byte limit, so reads and keep-alives pass while writes are throttled.
  */
 const WRITE_BYTES_FRACTION = 15 / 16;
+/** This part of the server's limit on requests is for renewals. On a slow line, no other call may end for long. */
+const RENEWAL_REQUESTS_FRACTION = 1 / 128;
 
 const SESSION_REQUEST_KINDS = {
   open: RequestKind.openSession,
@@ -201,9 +203,7 @@ export class SendQueue {
     const session = this.#session;
     session.caller = call.caller;
     if (session.id !== NO_SESSION)
-      return (
-        this.#outgoing.hasRoom(call.bytes, WRITE_BYTES_FRACTION) && session.assignSequence(call)
-      );
+      return this.#hasRoom(call, WRITE_BYTES_FRACTION) && session.assignSequence(call);
     if (session.needsOpening(now) && this.#outgoing.hasRoom(0)) {
       // The waiting writes fail if the open request fails, so that request gets the latest of their deadlines.
       const deadline = this.#writes.reduce(
@@ -215,8 +215,15 @@ export class SendQueue {
     return false;
   }
 
+  #hasRoom(call: PendingCall, bytesFraction = 1): boolean {
+    return (
+      this.#outgoing.hasRoom(call.bytes, bytesFraction) &&
+      (isRenewal(call) || this.#outgoing.leavesFree(RENEWAL_REQUESTS_FRACTION))
+    );
+  }
+
   #trySend(call: PendingCall, now: number): boolean {
-    if (!this.#outgoing.hasRoom(call.bytes)) return false;
+    if (!this.#hasRoom(call)) return false;
     call.knownRevision = this.#lostWrites.known;
     call.startAttempt(this.#outgoing, this.#session.lowestAwaited(call), now);
     if (call.isWrite) this.#session.onWriteSent(now);

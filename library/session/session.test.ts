@@ -453,6 +453,20 @@ describe('bounds', () => {
     expect(bench.take()).toMatchObject([{ method: renewal.method }]);
   });
 
+  test('other calls leave room for a renewal', () => {
+    const bench = new Bench();
+    bench.handle({ type: 'connect' });
+    bench.connected({ requestsMax: 128 });
+    for (let id = 1; id <= 130; id += 1) bench.read(id);
+    expect(bench.take()).toHaveLength(127);
+    const renewal = encodeRequest('LeaseKeepAlive', { ID: 7 });
+    bench.handle({
+      type: 'calls',
+      calls: [{ ...renewal, callId: 200, timeoutMs: 0, minRevision: 0, requestId: null }],
+    });
+    expect(bench.take()).toMatchObject([{ method: renewal.method }]);
+  });
+
   test('a call beyond `callsMax` fails as overloaded', () => {
     const bench = new Bench({ callsMax: 1 });
     bench.read(1);

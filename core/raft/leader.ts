@@ -7,7 +7,7 @@ import { sendCommit, sendHeartbeat } from './heartbeat.js';
 import { explain, type RunningState } from './running-state.js';
 import { timeoutFactor } from './election-timers.js';
 import type { Leadership, Progress } from './leader-state.js';
-import { newLeadership, findProgress, becomeProbe } from './leader-state.js';
+import { newLeadership, endSlowTransfer, findProgress, becomeProbe } from './leader-state.js';
 import { isVoter, isMember } from './membership.js';
 import { send, dropVoteRequests } from './outbox.js';
 import { appendBodies, syncPeers } from './proposal.js';
@@ -161,6 +161,15 @@ export function onFollowerLost(raft: RunningState, leadership: Leadership, node:
   replicate(raft, peer);
 }
 
+/** A slow transfer to or from a follower has advanced. Heartbeats or their replies wait behind it. */
+export function onFollowerProgress(raft: RunningState, leadership: Leadership, node: NodeId): void {
+  const peer = findProgress(leadership, node);
+  if (peer === null) return;
+  peer.lastContactAt = raft.now;
+  peer.excusedMs = 0;
+  peer.isTransferring = true;
+}
+
 /** Handles any reply of this term, and the ReadIndex request of a follower. */
 export function onFollowerMessage(
   raft: RunningState,
@@ -173,6 +182,7 @@ export function onFollowerMessage(
   peer.lastContactAt = raft.now;
   peer.excusedMs = 0;
   peer.gone = false;
+  if (peer.isTransferring) endSlowTransfer(peer, raft.now);
   switch (message.type) {
     case 'append-reply':
       if (message.success && !checkMatchIndex(raft, peer, message.matchIndex)) return;

@@ -250,6 +250,15 @@ export class Raft {
     return this.state.leadership?.peers ?? [];
   }
 
+  /** Whether this node leads, and a slow transfer to or from a follower is advancing. Commits may wait for it. */
+  get hasSlowTransfer(): boolean {
+    const { leadership, now, config } = this.state;
+    const cutoff = now - config.electionTimeoutMsMax;
+    return (leadership?.peers ?? []).some(
+      ({ isTransferring, lastContactAt }) => isTransferring && lastContactAt > cutoff,
+    );
+  }
+
   /** Lists the timers that are running, for the dashboard. */
   timers(): RunningTimer[] {
     const { started, timers, leadership } = this.state;

@@ -166,6 +166,26 @@ describe('replication in flight', () => {
     expect(node.one('commit').index).toBe(3);
   });
 
+  test.each([
+    ['probe', false],
+    ['batch', true],
+  ])('a %s on a slow line keeps the leader in office, and is sent once', (_, isReplicating) => {
+    const node = leaderOfThree();
+    if (isReplicating) node.acknowledge(2, 1);
+    node.propose('"a":1');
+    for (let ms = 0; ms < 10_000; ms += 100) {
+      node.wait(100);
+      node.step({ type: 'receiving', peer: nodeId(2) });
+    }
+    expect([node.raft.role, node.raft.hasSlowTransfer]).toEqual(['leader', true]);
+    node.replyHeartbeat(2, 0, Number(isReplicating));
+    expect([node.sent('append-request'), node.raft.hasSlowTransfer]).toEqual([[], false]);
+    // Now the line is free, so the missing answer shows a loss.
+    node.wait(250);
+    node.replyHeartbeat(2, 0, Number(isReplicating));
+    expect(node.sent('append-request', 2)).toHaveLength(1);
+  });
+
   test('a follower that was started again learns the commit index though nothing is written', () => {
     const node = leaderOfThree();
     node.acknowledge(2, 1);

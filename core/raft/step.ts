@@ -14,6 +14,7 @@ import {
   onDiskStalled,
   onFollowerLost,
   onFollowerMessage,
+  onFollowerProgress,
   tickLeader,
 } from './leader.js';
 import { validateMessage } from './message-validation.js';
@@ -121,8 +122,8 @@ function dispatch(raft: RunningState, event: RaftEvent): void {
       onConnectionLost(raft, event.peer);
       break;
     case 'receiving':
-      // A long message from the leader is still arriving, which shows that the leader is alive.
-      if (event.peer === raft.leader && isWatching(raft)) watchLeader(raft, undefined);
+      if (raft.leadership !== null) onFollowerProgress(raft, raft.leadership, event.peer);
+      else if (event.peer === raft.leader && isWatching(raft)) watchLeader(raft, undefined);
       break;
     case 'snapshot-saved':
       onSnapshotSaved(raft, event.snapshot, event.keepAfter);

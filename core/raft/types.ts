@@ -273,7 +273,7 @@ export type RaftEvent =
   | { readonly type: 'log-durable'; readonly last: LogPosition }
   /** The stream from this peer broke, and an immediate redial was refused or reached a new process. */
   | { readonly type: 'connection-lost'; readonly peer: NodeId }
-  /** A long message of the peer is arriving slowly. The peer's heartbeats wait behind that message. */
+  /** A slow transfer to or from the peer has advanced, so the peer is alive. Other messages wait behind it. */
   | { readonly type: 'receiving'; readonly peer: NodeId }
   /** This node's own snapshot is complete. Entries up to `keepAfter` may be removed from memory. */
   | {

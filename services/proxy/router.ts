@@ -209,8 +209,8 @@ export class Router {
         this.#receiveState(node, event.state, now);
         return;
       case 'node-receiving':
-        // A large message is still arriving. Replies queue behind that message, so they are not late, and the node is
-        // alive.
+        // A slow transfer to or from the node has advanced. Requests or replies queue behind it, so they are not late,
+        // and the node is alive.
         node.requests.restartWait('read', now);
         node.requests.restartWait('write', now);
         this.#receiveReplies(node, [], now);

@@ -16,6 +16,8 @@ export class Relay {
   silenceMs = 0;
   /** The rate of the target's bytes on each new connection, or null for no limit. */
   bytesPerSecond: number | null = null;
+  /** The same for the client's bytes. */
+  requestBytesPerSecond: number | null = null;
   /** Called with the bytes of a client, after they were passed on. */
   onRequestBytes: ((bytes: Buffer) => void) | null = null;
   /** The address of this machine from which it connects to the target. Undefined: the system chooses. */
@@ -76,16 +78,36 @@ export class Relay {
       roundTripMs + silenceMs === 0
         ? [onward]
         : [delay(roundTripMs / 2, roundTripMs), onward, delay(roundTripMs / 2, silenceMs)];
-    const limit = this.bytesPerSecond === null ? [] : [throttle(this.bytesPerSecond)];
-    pipeline([socket, ...route, ...limit, socket], () => this.#sockets.delete(socket));
+    const [up = [], down = []] = [this.requestBytesPerSecond, this.bytesPerSecond].map((rate) =>
+      rate === null ? [] : [throttle(rate)],
+    );
+    pipeline([socket, ...up, ...route, ...down, socket], () => this.#sockets.delete(socket));
     socket.on('data', (bytes: Buffer) => this.onRequestBytes?.(bytes));
   }
 }
 
+/** A line delivers its bytes in small parts, and not in the large chunks of a loopback socket. */
+const PART_BYTES = 8 * 1024;
+
 function throttle(bytesPerSecond: number): Transform {
+  let freeAt = 0;
   return new Transform({
     transform(chunk: Buffer, _encoding, done) {
-      setTimeout(() => done(null, chunk), (1_000 * chunk.length) / bytesPerSecond).unref();
+      freeAt = Math.max(freeAt, performance.now());
+      const pass = (start: number): void => {
+        const part = chunk.subarray(start, start + PART_BYTES);
+        if (part.length === 0) {
+          done();
+          return;
+        }
+        freeAt += (1_000 * part.length) / bytesPerSecond;
+        const waitMs = Math.max(0, freeAt - performance.now());
+        setTimeout(() => {
+          this.push(part);
+          pass(start + PART_BYTES);
+        }, waitMs).unref();
+      };
+      pass(0);
     },
   });
 }

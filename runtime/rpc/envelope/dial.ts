@@ -48,7 +48,7 @@ export interface EnvelopeStreamEvents {
   lost(reason: StreamEnd): void;
   /** Payloads are views of one received message. Copy what you keep. */
   replies(replies: Reply[]): void;
-  /** Part of a large message has arrived, which shows that the server is alive. */
+  /** A slow transfer in either direction has advanced, which shows that the server is alive. */
   receiving?(): void;
   /** The node's state. Nodes send it only to proxies. */
   state(state: NodeState): void;

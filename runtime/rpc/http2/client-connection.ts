@@ -3,6 +3,7 @@
  * less CPU time for a call than grpc-js. A connection makes one attempt to connect, and never retries a call.
  */
 import { connect, isIP, Socket, type LookupFunction } from 'node:net';
+import { performance } from 'node:perf_hooks';
 import { connect as connectTls, TLSSocket } from 'node:tls';
 import { experimental, status } from '@grpc/grpc-js';
 import { CLIENT_LIMITS } from '../transport/channel-options.js';
@@ -10,6 +11,7 @@ import type { ClientTlsOptions } from '../transport/client-tls.js';
 import { PREFACE } from '../server/protocol-detection.js';
 import { HOST_NAMES, explainLookupError, type HostNames } from '../transport/host-names.js';
 import { goAwayReason } from '../transport/stream-end.js';
+import { UploadProgress, type PingPosition } from '../transport/upload-progress.js';
 import { Connection, BORROWED_DATA } from './connection.js';
 import type { FrameReader } from './frame-reader.js';
 import {
@@ -20,6 +22,7 @@ import {
   GOAWAY_FIXED_BYTES,
   INT31_MAX,
   NO_BYTES,
+  PING_BYTES,
   Setting,
 } from './frames.js';
 import { encodeRequest, OK, readStatus } from './headers.js';
@@ -41,6 +44,8 @@ export interface ClientOptions {
   readonly handshakeAdvanced?: () => void;
   /** More bytes of the response to a unary call have arrived, but not all. */
   readonly receiving?: () => void;
+  /** The server has read another part of a slow upload. This option causes PINGs, more than etcd allows. */
+  readonly uploadAdvanced?: () => void;
   /** An open connection to use, on which the preface was already sent. The fuzzer and tests pass one in memory. */
   readonly socket?: Socket;
 }
@@ -68,6 +73,14 @@ class CallError extends Error implements CallStatus {
 }
 
 const TICK_MS = 1_000;
+/** The content of the PINGs between data. Those of the keepalive have only zeros. */
+const UPLOAD_PING = Buffer.alloc(PING_BYTES, 1);
+/**
+ * If a PING waits longer behind our data, the line is slow. Then only little data may be on its way, because our
+ * answers to the server's PINGs wait behind it too.
+ */
+const QUEUED_MS_MAX = 500;
+const SLOW_LINE_PINGS_MAX = 12;
 /**
  * A message buffer may be this many times larger than the bytes received so far.
  * It is high because a client trusts its server.
@@ -97,6 +110,12 @@ export class ClientConnection extends Connection {
   /** Whether a part of a unary response has arrived since the last tick. */
   #isReceiving = false;
   readonly #onReceiving: () => void;
+  readonly #onUploadAdvanced: (() => void) | undefined;
+  readonly #upload = new UploadProgress(performance.now());
+  /** The unanswered PINGs between data, the oldest first. */
+  readonly #uploadPings: PingPosition[] = [];
+  #roundTripMsMin = Infinity;
+  #isLineSlow = false;
 
   /**
    * Connects to `address` (`host:port`). Calls may begin at once. If the connection fails,
@@ -127,6 +146,7 @@ export class ClientConnection extends Connection {
     this.#address = address;
     this.#isSecure = tls !== null;
     this.#handshakeMsLeft = handshakeMs;
+    this.#onUploadAdvanced = options.uploadAdvanced;
     this.#onReceiving = () => {
       this.#isReceiving = true;
       options.receiving?.();
@@ -210,6 +230,31 @@ export class ClientConnection extends Connection {
     // The call continues until the server ends it.
   }
 
+  override room(): number {
+    return this.#isLineSlow && this.#uploadPings.length >= SLOW_LINE_PINGS_MAX ? 0 : super.room();
+  }
+
+  override countSent(bytes: number): void {
+    super.countSent(bytes);
+    if (this.#onUploadAdvanced === undefined || !this.#upload.count(bytes)) return;
+    const position = this.#upload.tryPing(performance.now());
+    if (position === null) return;
+    this.#uploadPings.push(position);
+    this.output().add(FrameType.ping, 0, 0, UPLOAD_PING);
+  }
+
+  #onUploadPingAnswered(): void {
+    const position = this.#uploadPings.shift();
+    if (position === undefined) return;
+    const now = performance.now();
+    const roundTripMs = now - position.sentAt;
+    this.#roundTripMsMin = Math.min(this.#roundTripMsMin, roundTripMs);
+    this.#isLineSlow = roundTripMs > this.#roundTripMsMin + QUEUED_MS_MAX;
+    // Schedule a flush for the data that has waited for this answer.
+    this.output();
+    if (this.#upload.onAnswer(position, now)) this.#onUploadAdvanced?.();
+  }
+
   protected handleHeaders({ stream: id, flags, bytes, start, end }: FrameReader): void {
     const callStatus = this.#decoder.decode(bytes, start, end);
     const stream = this.findStream(id);
@@ -231,6 +276,7 @@ export class ClientConnection extends Connection {
 
   protected handleControl({ type, content }: FrameReader): void {
     if (type === FrameType.settings) this.#advanceQueue();
+    if (type === FrameType.ping && UPLOAD_PING.equals(content)) this.#onUploadPingAnswered();
     if (type !== FrameType.goAway) return;
     const code = content.readUInt32BE(4);
     const reason = goAwayReason(code, content.subarray(GOAWAY_FIXED_BYTES));

@@ -16,6 +16,7 @@ import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { status } from '@grpc/grpc-js';
 import { IdMap } from '#core/collections/id-map.js';
+import { TRANSFER_BYTES_MIN } from '../transport/channel-options.js';
 import { FrameReader } from './frame-reader.js';
 import {
   ConnectionError,
@@ -40,7 +41,7 @@ export interface Http2Limits {
   /** The largest message that this side accepts. */
   readonly messageBytesMax: number;
   readonly headerListBytesMax: number;
-  /** The time between two PINGs, and the time limit for the answer. */
+  /** The time between two PINGs, and the time limit for the answer. A transfer that advances counts as an answer. */
   readonly keepaliveMs: number;
   readonly keepaliveTimeoutMs: number;
 }
@@ -117,11 +118,14 @@ export abstract class Connection implements StreamConnection {
   /** True while reading is paused until the other side has read our frames. */
   #isPausedForBackpressure = false;
   #isFlushDue = false;
+  /** True if the socket has not finished the last write by the last tick. */
+  #isSocketFull = false;
   /** True if the next header block must begin with an HPACK table size update (RFC 7541, 4.2). */
   #isTableSizeDue = false;
 
   #sincePingMs = 0;
   #awaitsPingAck = false;
+  #bytesSinceTick = 0;
   #ackTimer: NodeJS.Timeout | null = null;
 
   /** Timeouts are checked every `tickMs`. The timeouts count ticks, so a pause of this process ends no connection. */
@@ -141,7 +145,11 @@ export abstract class Connection implements StreamConnection {
 
     socket.on('data', (bytes: Buffer) => this.#receive(bytes, false));
     socket.on(BORROWED_DATA, (bytes: Buffer) => this.#receive(bytes, true));
-    socket.on('drain', this.#flush);
+    socket.on('drain', () => {
+      // A full socket gets room only when the other side takes bytes. Our PING may wait behind them.
+      if (this.#isSocketFull) this.#awaitsPingAck = false;
+      this.#flush();
+    });
     // If all addresses of a host fail, the error has a code but no message.
     socket.on('error', (error: NodeJS.ErrnoException) =>
       this.handleDisconnect(error.message || String(error.code)),
@@ -163,6 +171,10 @@ export abstract class Connection implements StreamConnection {
   protected abstract onStreamRemoved(stream: Stream, wasAborted: boolean): void;
   abstract askToOpenWindow(stream: Stream): boolean;
   abstract finished(stream: Stream): void;
+
+  countSent(bytes: number): void {
+    this.sendWindow -= bytes;
+  }
 
   /** Returns the buffer for outgoing frames, and schedules a flush. Some callers need only the flush. */
   output(): FrameBuffer {
@@ -320,6 +332,10 @@ export abstract class Connection implements StreamConnection {
       this.#unsentFrames.bytes = NO_BYTES;
     }
 
+    if (this.#bytesSinceTick >= TRANSFER_BYTES_MIN) this.#awaitsPingAck = false;
+    this.#bytesSinceTick = 0;
+    this.#isSocketFull = this.socket.writableNeedDrain;
+
     const { keepaliveMs, keepaliveTimeoutMs } = this.limits;
     this.#sincePingMs += ms;
     if (this.#sincePingMs < (this.#awaitsPingAck ? keepaliveTimeoutMs : keepaliveMs)) return;
@@ -357,6 +373,7 @@ export abstract class Connection implements StreamConnection {
     const frames = output.bytes.subarray(0, output.length);
     const freeBuffer = socket.writableLength === 0 ? this.#spareBuffer : NO_BYTES;
     output.length = 0;
+    this.#isSocketFull = false;
     socket.write(frames);
 
     if (this.#isPausedForBackpressure) socket.resume();
@@ -376,6 +393,7 @@ export abstract class Connection implements StreamConnection {
   #receive(bytes: Buffer, isBorrowed: boolean): void {
     const frame = this.#reader;
     const turnEnd = performance.now() + TURN_MS;
+    this.#bytesSinceTick += bytes.length;
     if (!this.isClosed) frame.add(bytes, isBorrowed);
 
     try {
@@ -422,7 +440,8 @@ export abstract class Connection implements StreamConnection {
       const isAck = (frame.flags & Flag.ack) !== 0;
       if (type === FrameType.settings && !isAck) this.#applySettings(readSettings(frame.content));
       if (type === FrameType.ping && !isAck) this.#acknowledgePing(frame.content);
-      if (type === FrameType.ping && isAck) this.#awaitsPingAck = false;
+      // The other side's own PING may be all that it sends during a download.
+      if (type === FrameType.ping) this.#awaitsPingAck = false;
       this.handleControl(frame);
     }
   }

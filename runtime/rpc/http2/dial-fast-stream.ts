@@ -15,6 +15,7 @@ export function dialFastStream<Item>(
     // The `MessageStream` has its own timeout for the handshake.
     handshakeMs: Infinity,
     handshakeAdvanced: () => stream.advanceHandshake(),
+    uploadAdvanced: () => stream.reportProgress(),
   });
   const call = connection.open(path, {
     received: (message) => {

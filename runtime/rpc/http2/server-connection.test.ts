@@ -325,3 +325,47 @@ test('keepalive closes a connection only if a PING gets no answer', async () => 
   jest.advanceTimersByTime(3_000);
   expect(connection.isClosed).toBe(true);
 });
+
+describe('the answer to a PING may wait behind a transfer', () => {
+  const LIMITS = { keepaliveMs: 5_000, keepaliveTimeoutMs: 3_000 };
+  beforeEach(() => {
+    jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] });
+  });
+
+  test.each([
+    ['an upload', frame(FrameType.data, 0, 1, Buffer.alloc(8_000)), false],
+    ["the client's PINGs", frame(FrameType.ping, 0, 0, Buffer.alloc(8)), false],
+    ['a trickle', frame(FrameType.data, 0, 1, Buffer.alloc(2_000)), true],
+  ])('%s', async (_, bytes, isClosed) => {
+    const { connection, send } = serve(() => undefined, LIMITS);
+    await send(
+      frame(FrameType.headers, Flag.endHeaders, 1, BLOCK),
+      frame(FrameType.data, 0, 1, Buffer.of(0, 0, 0x10, 0, 0)),
+    );
+    for (let second = 0; second < 12; second += 1) {
+      await send(bytes);
+      jest.advanceTimersByTime(1_000);
+    }
+    expect(connection.isClosed).toBe(isClosed);
+    jest.advanceTimersByTime(8_000);
+    expect(connection.isClosed).toBe(true);
+  });
+
+  test('a download', async () => {
+    const { socket, connection, send } = serve(
+      (_call, respond) => respond(null, Buffer.alloc(8 * 2 ** 20)),
+      { ...LIMITS, stallTimeoutMs: 60_000 },
+    );
+    socket.isRead = false;
+    const window = (id: number) => frame(FrameType.windowUpdate, 0, id, uint32(2 ** 24));
+    await send(call(1), window(0), window(1));
+    for (let second = 0; second < 12; second += 2) {
+      jest.advanceTimersByTime(2_000);
+      socket.completeWrite();
+      await turn();
+    }
+    expect(connection.isClosed).toBe(false);
+    jest.advanceTimersByTime(8_000);
+    expect(connection.isClosed).toBe(true);
+  });
+});

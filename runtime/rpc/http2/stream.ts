@@ -49,7 +49,8 @@ export interface StreamListener {
 
 export interface StreamConnection {
   readonly limits: { readonly windowBytes: number; readonly messageBytesMax: number };
-  sendWindow: number;
+  /** A DATA frame of this size is in the output buffer. */
+  countSent(bytes: number): void;
   /** How many bytes of DATA one frame may have now. */
   room(): number;
   /** Returns the output buffer, whose frames are sent in this turn of the event loop. */
@@ -303,7 +304,7 @@ export class Stream {
 
   #recordSent(sentBytes: number, isLast: boolean): void {
     this.sendWindow -= sentBytes;
-    this.#connection.sendWindow -= sentBytes;
+    this.#connection.countSent(sentBytes);
     if (!isLast) return;
     this.hasSentEnd = true;
     this.#connection.finished(this);

@@ -51,6 +51,8 @@ export interface PeerLinkEvents {
    * report. `isNoMember` is true if the peer says that it leads, and that this node is not a member.
    */
   refused(message: string, isNoMember: boolean): void;
+  /** The peer has read another part of a slow transfer, so it is alive. */
+  progress?(): void;
   /** A batch of this size was passed to the transport. */
   sent?(bytes: number): void;
 }
@@ -211,6 +213,7 @@ export class PeerLink {
           this.#receiveGreeting(stream, ours, message);
           if (this.connected) this.#lastAddress = address;
         },
+        receiving: () => this.#events.progress?.(),
         ended: (reason) => this.#handleEnd(streamEnd(address, reason)),
       },
     );

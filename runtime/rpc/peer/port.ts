@@ -6,7 +6,10 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
 import { Server, ServerCredentials, type ServerOptions } from '@grpc/grpc-js';
+import { Stopwatch } from '#core/failure-detector/stopwatch.js';
+import { TIMER_MS_MAX } from '../../timers/timers.js';
 import { callerNames, type CertificateNames, type TlsIdentity } from '../../tls/index.js';
 import { findSlot, type ConnectionLimits } from '../limits/connection-limit.js';
 import { peerOf } from '../limits/port-memory.js';
@@ -23,8 +26,10 @@ const GRPC_OPTIONS: ServerOptions = {
   'grpc.max_concurrent_streams': 4,
   'grpc.max_receive_message_length': SERVER_MESSAGE_BYTES_MAX,
   'grpc.keepalive_time_ms': SERVER_OPTIONS.keepaliveMs,
-  'grpc.keepalive_timeout_ms': SERVER_OPTIONS.keepaliveTimeoutMs,
+  // The answer to a PING may wait behind a long message. So `#pollProgress` decides when a connection is dead.
+  'grpc.keepalive_timeout_ms': TIMER_MS_MAX,
 };
+const SILENCE_MS_MAX = SERVER_OPTIONS.keepaliveMs + SERVER_OPTIONS.keepaliveTimeoutMs;
 
 /** Node reports each new stream of an HTTP/2 server on this diagnostics channel, since its releases 22.17 and 24.1. */
 const NEW_STREAM_CHANNEL = 'http2.server.stream.created';
@@ -37,6 +42,8 @@ interface PeerConnection {
   readonly socket: Socket;
   /** The bytes that the socket had read at the last poll, or at the end of the last message. */
   knownBytes: number;
+  /** Measures the time without a byte. It is null while bytes arrive. */
+  silence: Stopwatch | null;
   onProgress?: () => void;
 }
 
@@ -79,7 +86,7 @@ export class PeerPort {
       socket.destroy();
       return;
     }
-    this.#connections.set(peer, { socket, knownBytes: 0 });
+    this.#connections.set(peer, { socket, knownBytes: 0, silence: null });
     socket.once('close', () => this.#connections.delete(peer));
     this.#injector.injectConnection(socket);
   }
@@ -116,17 +123,26 @@ export class PeerPort {
   /** Call it for each whole message. Its bytes must not be reported later, because the peer may be frozen by then. */
   markMessage(peer: string): void {
     const connection = this.#connections.get(peer);
-    if (connection !== undefined) connection.knownBytes = connection.socket.bytesRead;
+    if (connection === undefined) return;
+    connection.knownBytes = connection.socket.bytesRead;
+    connection.silence = null;
   }
 
   /**
    * grpc-js reports only whole messages. So this method polls the sockets, to notice a long message while it arrives.
+   * It also closes a connection that has been silent for too long.
    */
   #pollProgress(): void {
+    const now = performance.now();
     for (const connection of this.#connections.values()) {
       const { bytesRead } = connection.socket;
       if (bytesRead - connection.knownBytes >= PROGRESS_BYTES_MIN) connection.onProgress?.();
+      if (bytesRead > connection.knownBytes) connection.silence = null;
       connection.knownBytes = bytesRead;
+
+      const silence = (connection.silence ??= new Stopwatch(now));
+      silence.step(now);
+      if (silence.hasReached(SILENCE_MS_MAX)) connection.socket.destroy();
     }
   }
 

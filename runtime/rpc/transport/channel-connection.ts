@@ -4,27 +4,32 @@
  * - Closing by force. grpc-js closes gracefully, so a socket to a frozen process would stay open and
  *   keep this process alive.
  * - The text of a GOAWAY frame, in which our servers explain why they reject a connection.
- * - The steps of the handshake and the parts of a long message, which show that the server is alive.
+ * - The steps of the handshake and the progress of a long message in either direction, which show that the server is
+ *   alive.
  * - A keepalive that does not time out merely because this process was paused, or has blocked its event loop.
  *
  * This depends on internals of grpc-js, whose version is pinned. `dial-stream.test.ts` fails if a new
  * release changes them.
  */
-import type { ClientHttp2Session } from 'node:http2';
+import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { Client, status, type ChannelCredentials } from '@grpc/grpc-js';
-import { CHANNEL_OPTIONS, CLIENT_LIMITS } from './channel-options.js';
+import { CHANNEL_OPTIONS, CLIENT_LIMITS, TRANSFER_BYTES_MIN } from './channel-options.js';
 import type { HostNames } from './host-names.js';
 import type { EndReason } from './message-stream.js';
 import type { ClientTlsOptions } from './client-tls.js';
 import { goAwayReason } from './stream-end.js';
 import { channelParameters, SIGNAL_OPTION } from './open-client.js';
+import { PacedWriter } from './paced-writer.js';
 
 export interface ConnectionEvents {
   /** The handshake of TCP, TLS or HTTP/2 is complete. */
   handshakeAdvanced(): void;
   dataReceived(): void;
+  /** The server has read another part of a slow upload. */
+  uploadAdvanced(): void;
   /** The established connection has closed, or no longer answers. This may be called more than once. */
   closed(reason: EndReason): void;
 }
@@ -118,35 +123,54 @@ export class ChannelConnection {
       if (text !== undefined) this.#failure ??= goAwayReason(code, text);
     });
     const request = session.request.bind(session);
-    session.request = (...parameters) =>
-      request(...parameters).on('data', () => {
-        // After a graceful GOAWAY the stream continues, but Node sends no more PINGs.
-        // Then data is the only sign of life.
-        if (session.closed) this.#silentMs = 0;
-        this.#events.dataReceived();
-      });
+    session.request = (...parameters) => this.#observeStream(request(...parameters), session);
     // The delay lets grpc-js deliver the messages and the status that arrived before.
     const reportClose = () => setImmediate(() => this.#events.closed(this.#failure ?? CLOSED));
     socket.once('end', reportClose).once('close', reportClose);
     this.#keepAlive(socket, session);
   }
 
+  #observeStream(stream: ClientHttp2Stream, session: ClientHttp2Session): ClientHttp2Stream {
+    const writer = new PacedWriter({
+      write: stream.write.bind(stream),
+      ping: (done) => this.#ping(session, done),
+      advanced: () => this.#events.uploadAdvanced(),
+      now: () => performance.now(),
+      idleMs: () => performance.nodeTiming.idleTime,
+    });
+    return Object.assign(stream, { write: writer.write }).on('data', () => {
+      // After a graceful GOAWAY the stream continues, but Node sends no more PINGs.
+      // Then data is the only sign of life.
+      if (session.closed) this.#silentMs = 0;
+      this.#events.dataReceived();
+    });
+  }
+
+  #ping(session: ClientHttp2Session, done?: (isAnswered: boolean) => void): void {
+    if (session.destroyed) return;
+    session.ping((error) => {
+      if (error === null) this.#silentMs = 0;
+      done?.(error === null);
+    });
+  }
+
   /**
-   * Sends PINGs to detect a server that has vanished. The timeout counts timer ticks, so a long pause of this process
-   * counts as only one tick.
+   * Sends PINGs to detect a server that has vanished. A download counts as an answer, because the answer waits behind
+   * it. The timeout counts timer ticks, so a long pause of this process counts as only one tick.
    */
   #keepAlive(socket: Socket, session: ClientHttp2Session): void {
     const { keepaliveMs, keepaliveTimeoutMs } = CLIENT_LIMITS;
+    let bytesRead = 0;
     const timer = setInterval(() => {
+      const isDownloading = socket.bytesRead - bytesRead >= TRANSFER_BYTES_MIN;
+      ({ bytesRead } = socket);
+      // The PING is still sent, because the server takes a client that sends nothing for dead.
+      if (isDownloading && this.#silentMs >= keepaliveMs) this.#silentMs = 0;
       this.#silentMs += KEEPALIVE_TICK_MS;
       if (this.#silentMs >= keepaliveMs + keepaliveTimeoutMs) {
         const details = `no answer to a PING came within ${keepaliveTimeoutMs} ms`;
         this.#events.closed(session.closed ? CLOSED : { code: status.UNAVAILABLE, details });
-      } else if (this.#silentMs === keepaliveMs && !session.destroyed) {
-        session.ping((error) => {
-          if (error === null) this.#silentMs = 0;
-        });
-      }
+      } else if (this.#silentMs === keepaliveMs) this.#ping(session);
     }, KEEPALIVE_TICK_MS).unref();
     socket.once('close', () => clearInterval(timer));
   }

@@ -42,6 +42,12 @@ export const GREETING_TIMEOUT_MS = 5_000;
  */
 export const WINDOW_BYTES = 2 * MIB;
 
+/**
+ * If this many bytes arrive within a second, the answer to a PING may wait behind them. A node's regular reports are
+ * smaller, and so do not hide that it no longer receives anything.
+ */
+export const TRANSFER_BYTES_MIN = 4 * KIB;
+
 /** The limits of a client connection, with grpc-js and with our own HTTP/2. */
 export const CLIENT_LIMITS = {
   windowBytes: WINDOW_BYTES,

@@ -9,6 +9,9 @@ import { createSecureContext } from 'node:tls';
 import { status } from '@grpc/grpc-js';
 import { jest } from '@jest/globals';
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
+import { Flag, FrameType } from '../http2/frames.js';
+import { RESPONSE_HEADERS } from '../http2/headers.js';
+import { frame, prefixed } from '../http2/testing/memory-socket.js';
 import { goAwayBytes } from '../server/protocol-detection.js';
 import { dialStream } from './dial-stream.js';
 import type { EndReason } from './message-stream.js';
@@ -99,6 +102,26 @@ test('a server that answers no PING loses its connection', async () => {
   }
   expect(await firstEvent()).toMatchObject({ details: 'no answer to a PING came within 3000 ms' });
   await closed;
+});
+
+test('a download keeps its connection, although the answer to a PING waits behind it', async () => {
+  jest.useFakeTimers({
+    doNotFake: ['nextTick', 'setImmediate', 'queueMicrotask', 'setTimeout', 'clearTimeout'],
+  });
+  const { stream, socket, messages } = await dial(createServer());
+  const sent = new Journal<Buffer>();
+  socket.on('data', (bytes: Buffer) => sent.add(bytes)).write(EMPTY_SETTINGS);
+  // Only the headers of the call make the client's bytes so many.
+  await sent.until((all) => Buffer.concat(all).length > 150);
+  socket.write(frame(FrameType.headers, Flag.endHeaders, 1, RESPONSE_HEADERS));
+  for (let second = 1; second <= 12; second++) {
+    socket.write(frame(FrameType.data, 0, 1, prefixed(Buffer.alloc(8_000))));
+    await messages.until((all) => all.length === second);
+    jest.advanceTimersByTime(1_000);
+    expect(stream.isOver).toBe(false);
+  }
+  jest.advanceTimersByTime(8_000);
+  expect(stream.isOver).toBe(true);
 });
 
 test('a failed attempt leaves no later connection behind', async () => {

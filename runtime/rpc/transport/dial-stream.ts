@@ -40,6 +40,7 @@ export function dialStream<Item>(
   const connection = new ChannelConnection(address, tls, names, {
     handshakeAdvanced: () => stream.advanceHandshake(),
     dataReceived: () => stream.receivePart(),
+    uploadAdvanced: () => stream.reportProgress(),
     closed: (reason) => stream.lose(reason),
   });
   const call = connection.client.makeBidiStreamRequest(path, asBuffer, passThrough);

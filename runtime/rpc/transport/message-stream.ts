@@ -57,7 +57,7 @@ export interface StreamOwner<Item> {
   received(message: Buffer): void;
   /** The server has completed a step of the handshake, so it is alive. */
   connecting?(): void;
-  /** A long message is arriving slowly, so the other side is alive. */
+  /** A slow transfer in either direction has advanced, so the other side is alive. */
   receiving?(): void;
   /** A message has left, so `pendingBytes` is lower. */
   sent?(): void;
@@ -157,6 +157,11 @@ export class MessageStream<Item> {
     if (now < this.#nextProgressAt) return;
 
     this.#nextProgressAt = now + PROGRESS_INTERVAL_MS;
+    this.reportProgress();
+  }
+
+  /** Tells the owner that a slow transfer has advanced. */
+  reportProgress(): void {
     if (!this.isOver && this.isGreeted) this.#owner.receiving?.();
   }
 

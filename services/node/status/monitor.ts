@@ -136,7 +136,7 @@ export class Monitor {
   #createView(): StatusView {
     const { config, raft, applier, health, members, stateCheck, driver } = this.#dependencies;
     const { difference } = stateCheck;
-    const isThrottling = driver.leader?.writes.throttle.isDelaying ?? false;
+    const isThrottling = driver.leader?.writes.throttle.isDelaying === true || raft.hasSlowTransfer;
     return { config, raft, store: applier.store, health, members, difference, isThrottling };
   }
 }

@@ -359,7 +359,7 @@ export interface NodeState {
    * one with the same id.
    */
   origin?: number | undefined;
-  /** This leader limits the rate of writes, so a write that waits long is no sign of a failure. */
+  /** This leader, or a slow line to a follower, limits the rate of writes. So a long wait is no sign of a failure. */
   isThrottling?: boolean | undefined;
   /** The number of leases that clients have granted, if they take a quarter of the quota or more. */
   fillingLeases?: number | undefined;

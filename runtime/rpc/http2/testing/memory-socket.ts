@@ -47,6 +47,10 @@ export class MemorySocket extends Duplex {
 
   readOn(): void {
     this.isRead = true;
+    this.completeWrite();
+  }
+
+  completeWrite(): void {
     this.#completeWrite?.();
   }
 

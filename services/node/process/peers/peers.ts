@@ -308,6 +308,7 @@ export class Peers {
         incarnations.onAnswer(greeting);
         this.#onLinkConnected(peer, greeting, wasLost);
       },
+      progress: () => this.#dependencies.event({ type: 'peer-receiving', peer: nodeId(peer) }),
       sent: (bytes) => (this.trafficOf(peer).sentBytes += bytes),
       lost: (loss) => {
         wasLost = true;

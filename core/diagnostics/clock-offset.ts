@@ -1,5 +1,5 @@
 /**
- * Measures how far the wall clock of another process is ahead of ours, in ms. Keys expire by the leader's wall clock,
+ * Measures how far the wall clock of another process is ahead of ours, in ms. Keys expire by the wall clock,
  * so the commands warn of a difference. A message that is late must not look like a wrong clock.
  */
 

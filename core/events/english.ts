@@ -88,6 +88,7 @@ export const ENGLISH = {
   'snapshot-received': 'has installed the snapshot {index}',
 
   // Raft: the end of a leadership.
+  'clock-outvoted': 'has a wrong clock, so #{node} should lead; correct the time of this host',
   'not-ready-to-lead': 'still applies its log, and another voter is ready to lead',
   'transfer-started': 'transfers the leadership to #{node}',
   'transfer-failed': 'does not transfer the leadership: {detail}',

@@ -92,5 +92,5 @@ export { BYTES_OF_UNIT, unitsOf, WorkCounter } from './work.js';
 export { afterPrefix, inRange } from './data/key-range.js';
 export { bytesOfPair, dataBytesOf } from './data/stored-pair.js';
 export { withoutPairs } from './sessions/outline.js';
-export { clampTime, formatTime, parseTime } from './text/time.js';
+export { clampTime, formatTime, parseTime, UNKNOWN_TIME_MS } from './text/time.js';
 export { WantedKeys } from './wanted-keys.js';

@@ -74,6 +74,8 @@ export const NESTED_FIELDS: Readonly<Record<string, Readonly<Record<number, stri
     '17': 'relevo.v1.LeadershipRequest',
     '18': 'relevo.v1.StateHashes',
     '19': 'relevo.v1.AppendRefusal',
+    '20': 'relevo.v1.ClockQuestion',
+    '21': 'relevo.v1.ClockReport',
   },
   'relevo.v1.PreVoteRequest': { '1': 'relevo.v1.LogPosition' },
   'relevo.v1.VoteRequest': { '1': 'relevo.v1.LogPosition' },
@@ -86,4 +88,5 @@ export const NESTED_FIELDS: Readonly<Record<string, Readonly<Record<number, stri
   'relevo.v1.Reply': { '15': 'relevo.v1.ReadEvidence' },
   'relevo.v1.ReadEvidence': { '5': 'packed' },
   'relevo.v1.StateHashes': { '1': 'relevo.v1.SnapshotHash' },
+  'relevo.v1.ClockQuestion': { '2': 'relevo.v1.ClockVerdict' },
 };

@@ -4,6 +4,7 @@
  */
 import { phrase } from '#core/events/phrase.js';
 import type { RaftView, RaftEvent } from '#core/raft/index.js';
+import type { LeaderClock } from '#services/replica/clock.js';
 import type { Ports } from '#services/replica/ports.js';
 import type { Proposals } from './proposals.js';
 import type { Transfers } from './transfers.js';
@@ -11,6 +12,7 @@ import type { Transfers } from './transfers.js';
 export interface HandoverDependencies {
   readonly ports: Pick<Ports, 'report'>;
   readonly raft: RaftView;
+  readonly clock: Pick<LeaderClock, 'successors'>;
   readonly health: {
     readonly disk: { readonly isStalled: boolean; readonly isSlowest: boolean };
     readonly isCatchingUp: boolean;
@@ -37,6 +39,16 @@ export class Handover {
     if (raft.readyVoters().length === 0) return;
     transfers.transferTo(null, now, () =>
       ports.report({ type: 'decision', phrase: phrase('not-ready-to-lead') }),
+    );
+  }
+
+  /** Hands over from a wrong wall clock, to a ready voter with a better one. */
+  checkClock(now: number): void {
+    const { ports, raft, clock, transfers } = this.#dependencies;
+    const node = clock.successors.find((voter) => raft.readyVoters().includes(voter));
+    if (node === undefined) return;
+    transfers.transferTo(node, now, () =>
+      ports.report({ type: 'decision', phrase: phrase('clock-outvoted', { node }) }),
     );
   }
 

@@ -9,6 +9,7 @@
  */
 import {
   listKeyRanges,
+  UNKNOWN_TIME_MS,
   WantedKeys,
   type ByteString,
   type ExpireKey,
@@ -98,6 +99,13 @@ export class KeyExpiry {
     const mayBeDue = (key: ByteString): boolean =>
       timeMs >= unknownFromMs || store.isKeyDue(key, timeMs);
     return expireEach([...keys].filter(mayBeDue), timeMs);
+  }
+
+  /** Whether the write sets a deadline, or may see a key that has one. */
+  dependsOnTime(operation: WriteOperation, store: Store, proposedDeadlineMs: number): boolean {
+    if (operation.kind === 'modify' && operation.ttlMs > 0) return true;
+    const times = { timeMs: UNKNOWN_TIME_MS, arrivedMs: UNKNOWN_TIME_MS, proposedDeadlineMs };
+    return this.prepareWrite(operation, store, times)?.length !== 0;
   }
 }
 

@@ -13,7 +13,6 @@
 import { ANONYMOUS, RequestKind, type ReadEvidence, type Request } from '#core/envelope/frames.js';
 import { check, checkEqual } from '#core/invariants/checks.js';
 import {
-  clampTime,
   encodeCommand,
   epochIdFrom,
   isCommand,
@@ -29,6 +28,7 @@ import {
 } from '#core/kv/index.js';
 import type { EntryBody, NodeId, RaftView, RaftEvent } from '#core/raft/index.js';
 import { auditWrite } from '#services/replica/audit.js';
+import type { LeaderClock } from '#services/replica/clock.js';
 import type { ConnectionId, Ports } from '#services/replica/ports.js';
 import type { ReplicaConfig } from '#services/replica/replica-config.js';
 import type { ReplicaCounters } from '#services/replica/replica-counters.js';
@@ -61,6 +61,7 @@ export interface LeaderDependencies {
   readonly replies: Replies;
   readonly passwordJobs: PasswordJobs;
   readonly raft: RaftView;
+  readonly clock: LeaderClock;
   readonly storage: CatchUpDependencies['storage'];
   readonly health: HandoverDependencies['health'];
   readonly cluster: Pick<ClusterContext, 'list' | 'describe'>;
@@ -120,10 +121,10 @@ export class Leader implements LeaderForReads {
     const duties = (this.duties = new LeaderDuties(config.leader, now, keys));
     const proposals = (this.proposals = new Proposals(ports, counters, replies));
     const transfers = (this.transfers = new Transfers(dependencies));
-    this.writes = new Writes({ config, counters, replies, proposals, duties });
+    this.writes = new Writes({ ...dependencies, proposals, duties });
     this.#readOnly = new ReadOnly({ ...dependencies, proposals, writes: this.writes });
     this.#sessions = new Sessions({ config, ports, replies, proposals, duties });
-    this.#checks = new WriteChecks({ ports, replies, proposals, sessions: this.#sessions });
+    this.#checks = new WriteChecks({ ...dependencies, proposals, sessions: this.#sessions });
     this.passwords = new PasswordChecks({ ...dependencies, proposals, checks: this.#checks });
     this.#memberChanges = new MemberChanges({ ...dependencies, proposals, transfers });
     this.#memberRecords = new MemberRecords(config, storeId, members.connected);
@@ -233,11 +234,11 @@ export class Leader implements LeaderForReads {
    */
   #queueEpoch(): void {
     if (!this.#needsEpoch) return;
-    const { config, ports } = this.#dependencies;
+    const { config, ports, clock } = this.#dependencies;
     const [first] = this.proposals.queued;
     if (first?.kind === 'command' && isCommand(first, 'begin-epoch')) return;
     const id = epochIdFrom(ports.secret?.() ?? 0);
-    const clockUs = Math.max(0, ports.wallClockMs?.() ?? 0) * 1_000;
+    const clockUs = (clock.timeMs ?? 0) * 1_000;
     const text = encodeCommand({ kind: 'begin-epoch', leader: config.name, id, clockUs });
     this.proposals.addOwn({ kind: 'command', text }, /* position */ 0);
   }
@@ -314,13 +315,14 @@ export class Leader implements LeaderForReads {
     if (now >= this.passwords.deadline) this.passwords.tick(auth, now);
     if (now < this.duties.deadline) return [];
     if (!this.duties.postponeAfterPause(now)) this.#performDuties(now);
+    this.#handover.checkClock(now);
     const events = [this.#memberChanges.findPromotion(now), this.#handover.checkDisk()];
     return events.filter((event) => event !== null);
   }
 
   /** Proposes records of members, expiries, compactions and snapshot markers, and measures the followers. */
   #performDuties(now: number): void {
-    const { raft, applier, counters, ports } = this.#dependencies;
+    const { raft, applier, counters, clock } = this.#dependencies;
     const { duties, proposals, catchUp } = this;
     const memberCommands = this.#memberRecords.takeCommands(
       raft.membership,
@@ -331,8 +333,8 @@ export class Leader implements LeaderForReads {
     const isReplicatingRestore = applier.store.epochs.source !== undefined;
     const isApplyingPaused = applier.entriesAllowed === 0;
     if (isApplyingPaused || isReplicatingRestore) duties.holdExpiries(raft.lastIndex);
-    const timeMs = clampTime(ports.wallClockMs?.());
-    const { commands, marker } = duties.check(this.#createView(timeMs), now);
+    const { timeMs } = clock;
+    const { commands, marker } = duties.check(this.#createView(this.#expiryTimeMs), now);
     if (commands.length === 0 && raft.idleHeartbeatAt !== null)
       duties.alignWithHeartbeat(raft.idleHeartbeatAt, now);
     catchUp.poll(now);
@@ -369,23 +371,25 @@ export class Leader implements LeaderForReads {
     if (!this.duties.keys.isUrgent || this.proposals.queued.length > 0) return;
     if (!this.#readOnly.isOpen) return;
     const { raft, applier } = this.#dependencies;
-    for (const command of this.duties.keys.poll(applier.store, raft.lastIndex, this.#readClock()))
+    for (const command of this.duties.keys.poll(applier.store, raft.lastIndex, this.#expiryTimeMs))
       this.proposals.addOwnCommand(command);
   }
 
   /** Returns the leader's half of a parallel read, or undefined until this leader has committed in its term. */
   giveEvidence(): ReadEvidence | undefined {
-    const { config, raft, applier } = this.#dependencies;
+    const { config, raft, applier, clock } = this.#dependencies;
     const { readIndex: index, term, membership } = raft;
     if (index === null) return undefined;
     this.#hasGivenEvidence = true;
     const { origin } = applier.store.epochs;
     const voters = [...membership.voters];
-    return { node: config.nodeId, origin, term, index, voters, timeMs: this.#readClock() };
+    return { node: config.nodeId, origin, term, index, voters, timeMs: clock.readTimeMs };
   }
 
-  #readClock(): number {
-    return clampTime(this.#dependencies.ports.wallClockMs?.()) ?? 0;
+  /** The time by which keys expire. In doubt it is 0, when no key is due. */
+  get #expiryTimeMs(): number {
+    const { isInDoubt, timeMs = 0 } = this.#dependencies.clock;
+    return isInDoubt ? 0 : timeMs;
   }
 
   /** Returns the next event for Raft that a request has caused, or null. */

@@ -3,7 +3,7 @@
  * the request moves the leadership at most once. When this node steps down, the request is retried like any other, and
  * the next leader answers it.
  *
- * A leader that still replays its log uses the same attempts and pauses (`handover.ts`).
+ * A leader that still replays its log, or whose clock is wrong, uses the same attempts and pauses (`handover.ts`).
  */
 import { refused, type ClusterContext, type Refused } from '#core/kv/index.js';
 import { nodeId, type NodeId, type RaftView, type RaftEvent } from '#core/raft/index.js';

@@ -2,7 +2,6 @@
 import { NO_SESSION } from '#core/api/sessions.js';
 import { ANONYMOUS, type Request } from '#core/envelope/frames.js';
 import {
-  clampTime,
   isLoggedIn,
   isReadOnly,
   NO_LOGIN,
@@ -14,6 +13,7 @@ import {
   type WriteOperation,
 } from '#core/kv/index.js';
 import { auditWrite } from '#services/replica/audit.js';
+import type { LeaderClock } from '#services/replica/clock.js';
 import type { Ports } from '#services/replica/ports.js';
 import type { Replies, WriteSource } from '#services/replica/replies.js';
 import type { RequestContext } from '#services/replica/request-context.js';
@@ -24,6 +24,7 @@ import type { Sessions } from './sessions.js';
 
 interface CheckDependencies {
   readonly ports: Ports;
+  readonly clock: Pick<LeaderClock, 'timeMs'>;
   readonly replies: Replies;
   readonly proposals: Pick<Proposals, 'hasAttempt'>;
   readonly sessions: Pick<Sessions, 'renew'>;
@@ -52,7 +53,7 @@ export class WriteChecks {
     context: RequestContext,
     now: number,
   ): Write | null {
-    const { ports, replies, sessions } = this.#dependencies;
+    const { ports, clock, replies, sessions } = this.#dependencies;
     const { session, sequence, caller = ANONYMOUS } = request;
     if (session !== NO_SESSION && sequence === 0) {
       const message = 'a write in a session needs a sequence number from 1 on (envelope.proto).';
@@ -62,7 +63,7 @@ export class WriteChecks {
 
     const { store } = context;
     const user = identifyUser(caller, store.auth, ports);
-    const write = createCommand(request, operation, user, ports.wallClockMs?.());
+    const write = createCommand(request, operation, user, clock.timeMs);
 
     const sessionRefusal =
       session === NO_SESSION ? null : checkSessionAccess(request, user, store, ports);
@@ -127,7 +128,7 @@ function createCommand(
   request: Request,
   operation: WriteOperation,
   user: RequestUser,
-  clockMs: number | undefined,
+  timeMs: number | undefined,
 ): Write {
   const { session, sequence, lowestAwaited } = request;
   const write = {
@@ -137,7 +138,7 @@ function createCommand(
     lowestAwaited: session === NO_SESSION ? 0 : lowestAwaited,
     operation,
     sum: session === NO_SESSION ? undefined : computeChecksum(operation, request),
-    timeMs: clampTime(clockMs),
+    timeMs,
   } as const;
   return user === NO_LOGIN ? write : Object.assign(write, { user });
 }

@@ -8,6 +8,7 @@ import { RequestKind, type Request } from '#core/envelope/frames.js';
 import { effectiveTimeoutMs } from '#core/envelope/timeouts.js';
 import { check } from '#core/invariants/checks.js';
 import type { Write } from '#core/kv/index.js';
+import type { LeaderClock } from '#services/replica/clock.js';
 import { detachRequest } from '#services/replica/open-requests.js';
 import type { ConnectionId } from '#services/replica/ports.js';
 import {
@@ -26,6 +27,7 @@ interface WriteDependencies {
   readonly config: ReplicaConfig;
   readonly counters: ReplicaCounters;
   readonly replies: Replies;
+  readonly clock: Pick<LeaderClock, 'isInDoubt'>;
   readonly proposals: Proposals;
   readonly duties: Pick<LeaderDuties, 'keys'>;
 }
@@ -87,7 +89,7 @@ export class Writes {
     this.throttle.takeIf(({ source }) => source.connection === connection);
   }
 
-  /** Proposes the deletion of the write's due keys. Returns false if the write now waits for such deletions. */
+  /** Proposes the deletion of the write's due keys. Returns false if the write now waits for that, or for the time. */
   #expireKeysFirst(
     source: WriteSource,
     request: Request,
@@ -96,8 +98,14 @@ export class Writes {
     now: number,
   ): boolean {
     if (timeMs === undefined) return true;
-    const { proposals, duties } = this.#dependencies;
+    const { proposals, duties, clock } = this.#dependencies;
     const turn = this.#writeInTurn;
+    if (clock.isInDoubt) {
+      const waits = duties.keys.dependsOnTime(operation, store, proposals.earliestDeadlineMs);
+      if (waits) this.throttle.setAside(turn ?? this.#toWaiting(source, request, now), now);
+      return !waits;
+    }
+
     const arrivedMs = Math.min(timeMs, turn?.arrivedMs ?? Infinity);
     const times = { timeMs, arrivedMs, proposedDeadlineMs: proposals.earliestDeadlineMs };
     const expiries = duties.keys.prepareWrite(operation, store, times);

@@ -4,7 +4,6 @@
  *
  * The role of the node changes here too. So this class makes the `Leader` of each term that the node wins, and ends it.
  */
-import { clampTime } from '#core/kv/index.js';
 import type { Effect, EffectOf, Message, Raft, RaftEvent } from '#core/raft/index.js';
 import type { Storage } from '#core/storage/index.js';
 import { PROBE_ID } from '#services/follower/leader-contact.js';
@@ -12,6 +11,7 @@ import type { EndReason, Leader } from '#services/leader/leader.js';
 import { sendChunk, type ChunkRead } from '#services/leader/snapshot-sender.js';
 import type { Applier } from './apply/applier.js';
 import type { EventWork } from './apply/event-work.js';
+import type { NodeClock } from './clock/node-clock.js';
 import type { NodeHealth } from './health/node-health.js';
 import type { Members } from './members.js';
 import type { Ports } from '#services/replica/ports.js';
@@ -23,7 +23,8 @@ import { phrase } from '#core/events/phrase.js';
 import { check, checkEqual } from '#core/invariants/checks.js';
 
 export interface DriverDependencies {
-  readonly ports: Pick<Ports, 'network' | 'report' | 'wallClockMs'>;
+  readonly ports: Pick<Ports, 'network' | 'report'>;
+  readonly clock: Pick<NodeClock, 'readTimeMs' | 'noteFor' | 'setLeading'>;
   readonly counters: ReplicaCounters;
   readonly work: EventWork;
   readonly raft: Raft;
@@ -123,16 +124,17 @@ export class RaftDriver {
   }
 
   #send({ to, message }: EffectOf<'send'>): void {
-    const { ports, work, entryEvents } = this.#dependencies;
-    const flagged = this.#withFlags(message);
-    const isSent = ports.network.send(to, { type: 'raft', message: flagged });
+    const { ports, clock, work, entryEvents } = this.#dependencies;
+    const plain = { type: 'raft', message: this.#withFlags(message) } as const;
+    const note = clock.noteFor(to, message);
+    const isSent = ports.network.send(to, note === undefined ? plain : { ...plain, clock: note });
     if (message.type !== 'append-request') return;
     work.countReplicated(message.entries);
     if (isSent) entryEvents.onSent(to, message.previous.index + message.entries.length);
   }
 
   #execute(effect: Effect, now: number): void {
-    const { raft, ports, storage, requests, members, health, work } = this.#dependencies;
+    const { raft, ports, clock, storage, requests, members, health, work } = this.#dependencies;
     switch (effect.type) {
       case 'send':
         this.#send(effect);
@@ -157,7 +159,7 @@ export class RaftDriver {
         // A probe is a ReadIndex request with which a follower tests its contact with the leader.
         if (effect.id === PROBE_ID) health.contact.onProbeReply(effect.index);
         else
-          requests.reads.confirmBatch(effect.id, effect.index, effect.timeMs ?? this.#readClock());
+          requests.reads.confirmBatch(effect.id, effect.index, effect.timeMs ?? clock.readTimeMs);
         return;
       case 'read-failed':
         if (effect.id === PROBE_ID) health.contact.onProbeFailed(now);
@@ -195,17 +197,13 @@ export class RaftDriver {
     }
   }
 
-  #readClock(): number {
-    return clampTime(this.#dependencies.ports.wallClockMs?.()) ?? 0;
-  }
-
   /** Adds to a message what its receiver must know, and Raft does not. */
   #withFlags(message: Message): Message {
-    const { health, requests } = this.#dependencies;
+    const { health, requests, clock } = this.#dependencies;
     if (message.type === 'heartbeat-reply' && !health.isReady) return { ...message, unready: true };
     if (message.type === 'read-index-reply') {
       const { type, term, id, index } = message;
-      return { type, term, id, index, timeMs: this.#readClock() };
+      return { type, term, id, index, timeMs: clock.readTimeMs };
     }
     if (message.type === 'read-index-request' && requests.reads.dueKeys.size > 0)
       return { ...message, dueKeys: requests.reads.dueKeys.take() };
@@ -218,12 +216,13 @@ export class RaftDriver {
   }
 
   #changeRole({ role, term, leader }: EffectOf<'role-changed'>, now: number): void {
-    const { requests, counters, health, ports, createLeader } = this.#dependencies;
+    const { requests, counters, health, ports, clock, createLeader } = this.#dependencies;
     if (role === 'candidate') counters.elections++;
     if (leader !== health.contact.leader && leader !== null) counters.leadersSeen++;
     if (health.contact.follow(leader, term, now)) {
       requests.forwarding.abandonAll('the leader changed before the answer came.');
     }
+    clock.setLeading(role === 'leader');
     if (role === 'leader') this.#leader ??= createLeader(now);
     else this.#endLeader({ type: 'stepped-down', successor: leader });
     health.checkSoon(now);

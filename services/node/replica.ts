@@ -50,6 +50,7 @@ import { ReplicaCounters } from '#services/replica/replica-counters.js';
 import { Applier } from './apply/applier.js';
 import { EventWork, totalWork, type WorkDone } from './apply/event-work.js';
 import { Snapshots } from './apply/snapshots.js';
+import { NodeClock } from './clock/node-clock.js';
 import { createClusterContext } from './cluster-context.js';
 import { Founding } from './founding.js';
 import { Completeness } from './health/completeness.js';
@@ -99,6 +100,7 @@ export class Replica {
   readonly founding: Founding;
   readonly cluster: ClusterContext;
   readonly monitor: Monitor;
+  readonly clock: NodeClock;
   readonly counters = new ReplicaCounters();
 
   readonly #config: ReplicaConfig;
@@ -135,9 +137,10 @@ export class Replica {
     this.identity = identity;
     this.storage = storage;
     this.raft = raft;
+    this.clock = new NodeClock(config.nodeId, raft, ports);
 
     // The log and the replicated state.
-    const basics = { config, ports, counters, raft, storage };
+    const basics = { config, ports, counters, raft, storage, clock: this.clock };
     const entryEvents = new EntryEvents(config.nodeId, raft, ports);
     const stateCheck = (this.#stateCheck = new StateCheck(config.nodeId, recovered.snapshotHash));
     const snapshots = (this.#snapshots = new Snapshots({
@@ -358,6 +361,7 @@ export class Replica {
   #beginEvent(now: number): void {
     if (this.#now > 0) this.monitor.reportPause(now - this.#now);
     this.#now = now;
+    this.clock.beginEvent(now);
     this.#work.beginEvent();
     const events = this.storage.tick(now);
     this.#work.countAs('restored');
@@ -501,6 +505,7 @@ export class Replica {
   #onPeerMessage(from: NodeId, message: PeerMessage): void {
     switch (message.type) {
       case 'raft':
+        this.clock.receive(from, message.message, message.clock);
         this.#onRaftMessage(from, message.message);
         return;
       case 'forward-request':

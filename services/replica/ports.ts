@@ -11,6 +11,7 @@ import type { Disk, DiskCompletion, SnapshotHash } from '#core/storage/index.js'
 import type { Phrase } from '#core/events/phrase.js';
 import type { ClientMemory } from '#core/memory/client-memory.js';
 import type { MemberDescription } from '#proto/generated/messages.js';
+import type { ClockNote } from './clock.js';
 
 /**
  * Identifies the source of a request. That is either the stream of a client or a proxy, with a positive id that the
@@ -29,7 +30,7 @@ export const forwarderOf = (connection: ConnectionId): NodeId | null =>
 
 /** A message between nodes: a Raft message, a client's request forwarded to the leader, or its reply. */
 export type PeerMessage =
-  | { readonly type: 'raft'; readonly message: Message }
+  | { readonly type: 'raft'; readonly message: Message; readonly clock?: ClockNote }
   | { readonly type: 'forward-request'; readonly id: number; readonly request: Request }
   | { readonly type: 'forward-reply'; readonly id: number; readonly reply: Reply }
   /** Asks the leader to transfer the leadership. A node with `asksToLead` sends this message on its first start. */

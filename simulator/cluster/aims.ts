@@ -9,6 +9,8 @@ import type { PlanOverrides } from './plan.js';
 const SEEDS_PER_AIM = 4;
 /** This many seeds in a row have each of `RECOVERY_AIMS` once. */
 const RECOVERY_PERIOD = 20;
+/** One of this many seeds has one of `CLOCK_AIMS`. */
+const CLOCK_PERIOD = 20;
 
 const FEW_CLIENTS: PlanOverrides['fixed'] = {
   electionTimeoutMsMin: 300,
@@ -154,8 +156,38 @@ const RECOVERY_AIMS: readonly PlanOverrides[] = [
   SLOW_REPLAYS,
 ];
 
+const KEYS_WITH_DEADLINES: PlanOverrides['fixed'] = {
+  ...FEW_CLIENTS,
+  clients: 1,
+  thinkMs: 100,
+  spares: 0,
+  counterClients: 3,
+  tokenClients: 2,
+  faultsMs: 6_000,
+  diskMsMean: 1,
+  asksToLead: true,
+  lossChance: 0,
+  clockSkewMax: 0.01,
+};
+
+/** One clock is hours wrong while leaders die and hand over. */
+const ONE_WRONG_CLOCK: PlanOverrides = {
+  nodes: 3,
+  kinds: ['crash-leader', 'stop-node', 'transfer'],
+  fixed: { ...KEYS_WITH_DEADLINES, farClocks: 'one' },
+};
+
+const CLOCK_AIMS: readonly PlanOverrides[] = [
+  ONE_WRONG_CLOCK,
+  { ...ONE_WRONG_CLOCK, nodes: 5 },
+  ONE_WRONG_CLOCK,
+  { nodes: 3, kinds: ['crash-leader'], fixed: { ...KEYS_WITH_DEADLINES, farClocks: 'all' } },
+];
+
 /** Returns null if the seed has no aim. */
 export function aimOf(seed: number): PlanOverrides | null {
+  if (seed % CLOCK_PERIOD === CLOCK_PERIOD - 1)
+    return CLOCK_AIMS[Math.floor(seed / CLOCK_PERIOD) % CLOCK_AIMS.length] ?? null;
   if (seed % SEEDS_PER_AIM === 2)
     return RECOVERY_AIMS[Math.floor((seed % RECOVERY_PERIOD) / SEEDS_PER_AIM)] ?? null;
   if (seed % SEEDS_PER_AIM !== 0) return null;

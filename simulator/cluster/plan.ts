@@ -49,6 +49,8 @@ export interface Plan {
   readonly clockSkewMax: number;
   /** How far the wall clock of a node may be ahead or behind. Default: 0. */
   readonly wallClockErrorMsMax?: number;
+  /** In place of those errors, `one` clock is often hours wrong, or `all` clocks step together by hours. */
+  readonly farClocks?: 'one' | 'all';
   readonly snapshotEntries: number;
   readonly snapshotQuietMs: number;
   readonly trailingEntries: number;

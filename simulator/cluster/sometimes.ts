@@ -130,6 +130,7 @@ export const SOMETIMES: readonly string[] = [
   'writes through a follower',
   'writes wait for the rate',
   'writes wait for the window',
+  'wrong clock hands over',
 ];
 
 /** The minimum share of successful calls, and of checked ones. Below it, the run tested too little. */

@@ -13,6 +13,8 @@ import type { FaultEvent } from './faults/fault-context.js';
 import { Invariants, type InvariantsOptions } from './invariants/index.js';
 import { DataChecks } from './invariants/data-checks.js';
 import { JudgedReplica } from './invariants/decisions/judged-replica.js';
+import { OneWrongClock } from './invariants/one-wrong-clock.js';
+import { mayBeOutvoted } from './node/wall-clock.js';
 import { KeyDeadlines } from './invariants/key-deadlines.js';
 import { LeaseTerms } from './invariants/lease-terms.js';
 import { ProcessChecks } from './invariants/process-checks.js';
@@ -69,6 +71,7 @@ export class World extends Simulation<WorldEvent> {
   private readonly leaseTerms: LeaseTerms;
   /** It is null if no client writes keys with a time to live. */
   readonly keyDeadlines = counterClientsOf(this.plan) > 0 ? new KeyDeadlines(this.reference) : null;
+  readonly wrongClock = this.plan.farClocks === 'one' ? new OneWrongClock(this) : null;
   readonly invariants: Invariants;
   /** It is false if a test replaces rules or replicas, which then decide differently. */
   readonly judgesDecisions: boolean;
@@ -94,7 +97,13 @@ export class World extends Simulation<WorldEvent> {
     );
     const judgesDecisions = (options.rules ?? options.makeReplica ?? options.broken) === undefined;
     const makeReplica: SimulationOptions['makeReplica'] = (config, from, ports) =>
-      new JudgedReplica(config, from, ports, this.invariants.committedLog.entries);
+      new JudgedReplica(
+        config,
+        from,
+        ports,
+        this.invariants.committedLog.entries,
+        mayBeOutvoted(plan, config.nodeId),
+      );
     super(plan, trace, wire, random, judgesDecisions ? { ...options, makeReplica } : options);
     this.judgesDecisions = judgesDecisions;
     this.workload = options.workload ?? drawn;
@@ -108,6 +117,7 @@ export class World extends Simulation<WorldEvent> {
       { voters, learners: [] },
       (entry) => {
         this.reference.committed(entry);
+        this.wrongClock?.committed(entry);
         this.keyDeadlines?.committed(entry);
         this.leaseTerms.committed(entry, this.now);
       },

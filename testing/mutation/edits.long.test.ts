@@ -5,6 +5,7 @@ import { PROXY_EDITS } from './edits/proxy.js';
 import { PROMISE_EDITS } from './edits/promises.js';
 import { DUE_KEY_EDITS } from './edits/due-keys.js';
 import { READ_ONLY_EDITS } from './edits/read-only.js';
+import { CLOCK_EDITS } from './edits/clocks.js';
 import { DECISION_EDITS } from './edits/decisions.js';
 import { RARE_PATH_EDITS } from './edits/rare-paths.js';
 import { REST_EDITS } from './edits/rest.js';
@@ -23,6 +24,7 @@ const EDITS = [
   REST_EDITS,
   PROMISE_EDITS,
   DUE_KEY_EDITS,
+  CLOCK_EDITS,
   DECISION_EDITS,
   RARE_PATH_EDITS,
   LIBRARY_EDITS,

@@ -6,6 +6,7 @@
 import { deadlineOf, isDeadline, secondsUntil } from '../../api/reserved.js';
 import { RENEWED_LEASES_MAX } from '../../api/sizes.js';
 import { deadlineIsNoLease, mayNotSeeLease, refused } from '../refusal.js';
+import { UNKNOWN_TIME_MS } from '../text/time.js';
 import type { ByteString, LeaseId, LeaseView, Refused } from '../types.js';
 import type { QueryContext, QueryDefinition } from './definition.js';
 import type { State } from '../state.js';
@@ -106,6 +107,7 @@ export const timeToLive: QueryDefinition<
 
 /** The answer lists no keys, because they may belong to different users. The original time to live is not stored. */
 function describeDeadline(ID: LeaseId, { header, wallClockMs = 0 }: QueryContext) {
+  if (wallClockMs === UNKNOWN_TIME_MS) return null;
   const deadlineMs = deadlineOf(ID);
   if (deadlineMs <= wallClockMs) return { header, ID, TTL: MISSING_LEASE_TTL };
   const TTL = secondsUntil(deadlineMs, wallClockMs);

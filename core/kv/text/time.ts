@@ -9,6 +9,8 @@ import { Malformed, readString } from './json-readers.js';
 
 /** The end of the year 9999. */
 const TIME_MS_MAX = 253_402_300_799_999;
+/** Stands for a time that the leader does not know yet. At this time, any key with a deadline is due. */
+export const UNKNOWN_TIME_MS = TIME_MS_MAX;
 const AVERAGE_MONTH_DAYS = 365.2425 / 12;
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;

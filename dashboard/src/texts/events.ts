@@ -184,6 +184,10 @@ export const EVENT_TEXTS = checkTranslations({
   'snapshot-received': ['ha instalado la instantánea {index}', 'a installé l’instantané {index}'],
 
   // Raft: the end of a leadership.
+  'clock-outvoted': [
+    'tiene mal el reloj, así que #{node} debe ser el líder; corrige la hora de esta máquina',
+    'a une horloge fausse, donc #{node} doit être leader ; corrigez l’heure de cette machine',
+  ],
   'not-ready-to-lead': [
     'aún aplica su registro, y otro votante está listo para ser líder',
     'applique encore son journal, et un autre votant est prêt à être leader',

@@ -1,4 +1,5 @@
-import { compaction, encodeCommand, Store, type Range } from '#core/kv/index.js';
+import { jest } from '@jest/globals';
+import { compaction, encodeCommand, Store, UNKNOWN_TIME_MS, type Range } from '#core/kv/index.js';
 import {
   LongRanges,
   OPEN_PER_CALLER_MAX,
@@ -246,4 +247,23 @@ describe('LongRanges', () => {
     expect(part).toMatchObject({ more: false, result: { code: 'revision-compacted' } });
     expect(ranges.deadline).toBe(Infinity);
   });
+});
+
+test.each([
+  [5_000, 5_000],
+  [UNKNOWN_TIME_MS, 9_000],
+  [undefined, 9_000],
+])("with the leader's time %p, a snapshot counts times to live from %d", (leaderTimeMs, fromMs) => {
+  const store = new Store();
+  const begin = jest.spyOn(store, 'beginDatabase');
+  const ranges = new LongRanges(
+    () => 0,
+    undefined,
+    undefined,
+    0,
+    () => 9_000,
+  );
+  ranges.add(readOf(1, 1, { operation: { kind: 'save-snapshot' }, leaderTimeMs }));
+  expect([...ranges.next(store, 0)]).not.toEqual([]);
+  expect(begin.mock.calls).toEqual([[fromMs]]);
 });

@@ -11,6 +11,7 @@ import {
   bytesToSelect,
   dataBytesOf,
   READER_CLOSED,
+  UNKNOWN_TIME_MS,
   type DatabaseCursor,
   type DatabasePart,
   type Range,
@@ -260,6 +261,11 @@ export class LongRanges {
     return reservation.tryGrow(bytes) ? { read, reservation } : null;
   }
 
+  /** Prefers the leader's time, because nothing protects a follower from its own wrong clock. */
+  #findTime({ leaderTimeMs = 0 }: LongRead): number | undefined {
+    return leaderTimeMs > 0 && leaderTimeMs < UNKNOWN_TIME_MS ? leaderTimeMs : this.#wallClockMs();
+  }
+
   #openRange(
     queue: RangeQueue,
     { read, reservation }: ReservedRange,
@@ -271,7 +277,7 @@ export class LongRanges {
       if (operation.kind === 'range') return store.beginRange(operation);
       return operation.kind === 'txn'
         ? store.beginTxn(operation)
-        : store.beginDatabase(this.#wallClockMs());
+        : store.beginDatabase(this.#findTime(read));
     });
     // Only a refusal or a crash has a `kind`.
     if ('kind' in cursor) {

@@ -454,7 +454,7 @@ export class ReadHandler {
 
     const user = store.auth.enabled ? findUser(read.caller, store.auth, this.#ports) : undefined;
     const deadlines = leadership?.leaseDeadlines(now) ?? null;
-    const wallClockMs = this.#ports.wallClockMs?.();
+    const wallClockMs = read.leaderTimeMs ?? this.#ports.wallClockMs?.();
     const audit = (): void => this.#rights.audit(read, null, store);
 
     // An entry of an earlier term that a new leader has not applied yet may end a lease.

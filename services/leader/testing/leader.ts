@@ -1,5 +1,5 @@
 /** A `Leader` whose Raft does nothing. The test decides when the proposals are appended and applied. */
-import type { Store } from '#core/kv/index.js';
+import { clampTime, type Store } from '#core/kv/index.js';
 import { Solo } from '#core/raft/testing/solo.js';
 import { Leader, type LeaderDependencies } from '../leader.js';
 
@@ -13,6 +13,16 @@ export function createLeader(parts: Parts, store: Store, keptSnapshots: number[]
       ...parts,
       config: { ...parts.config, nodes: new Map() },
       raft: new Solo().raft,
+      clock: {
+        get timeMs() {
+          return clampTime(parts.ports.wallClockMs?.());
+        },
+        get readTimeMs() {
+          return this.timeMs ?? 0;
+        },
+        isInDoubt: false,
+        successors: [],
+      },
       storage: {
         logBytesBetween: () => 0,
         keepSnapshots: (indexes) => void keptSnapshots.push([...indexes]),

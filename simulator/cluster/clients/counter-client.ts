@@ -17,6 +17,8 @@ const KINDS = ['increment', 'increment', 'increment', 'put', 'cas', 'renew'] as 
 const TTLS_MS = [0, 0, 250, 1_000, 2_500];
 /** Some calls come this close to the end of the key, in ms. */
 const NEAR_MS = 100;
+/** An outvoted leader knows the clock of another node only up to a round trip, and by its own monotonic clock. */
+const BORROWED_CLOCK_ERROR_MS = 5_000;
 
 interface Call {
   readonly kind: (typeof KINDS)[number];
@@ -46,7 +48,9 @@ export class CounterClient extends ClientProcess {
 
   /** One clock may have been behind at the write, and another one ahead now, or the reverse. */
   private get clockSpreadMs(): number {
-    return 2 * (this.world.plan.wallClockErrorMsMax ?? 0);
+    const { farClocks, wallClockErrorMsMax: errorMsMax = 0 } = this.world.plan;
+    if (farClocks !== undefined) return Infinity;
+    return 2 * errorMsMax + (errorMsMax > 1_000 ? BORROWED_CLOCK_ERROR_MS : 0);
   }
 
   protected override boot(): void {

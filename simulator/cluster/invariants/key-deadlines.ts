@@ -2,7 +2,8 @@
  * A key's deadline is the wall clock of the leader that wrote it, plus its time to live. The key does not end before
  * that time by the clock of the leader that ends it, and it ends soon after. No write builds on a due key, or hides
  * its expiry from watchers. No call sees a key that was due on the leader's clock for as long as the call took.
- * The check reads the clocks of the hosts, and does not trust the times in the entries.
+ * The check reads the clocks of the hosts, and does not trust the times in the entries. For an outvoted leader, it
+ * takes the time that this leader uses; `OneWrongClock` compares that with the true time.
  */
 import { deadlineOf, isDeadline } from '#core/api/reserved.js';
 import {
@@ -86,9 +87,10 @@ export class KeyDeadlines {
   }
 
   /** Call it after each event of a node, and before `committed`. */
-  stepped({ raft, store, failure }: Replica, clockMs: number, now: number): void {
+  stepped({ raft, store, failure, clock }: Replica, clockMs: number, now: number): void {
     const hasLed = this.#leading.delete(raft);
-    if (hasLed || raft.role === 'leader')
+    // A leader in doubt has no time, and lets no call see a key with a deadline.
+    if ((hasLed || raft.role === 'leader') && !clock.isInDoubt)
       for (const watch of this.#clockWatches)
         watch.earliestMs = Math.min(watch.earliestMs, clockMs);
     if (raft.role !== 'leader') return;
@@ -109,7 +111,8 @@ export class KeyDeadlines {
     while (leader.lastIndex < lastIndex)
       leader.madeAt.set(++leader.lastIndex, [clockMs, leader.lastClockMs]);
     leader.lastClockMs = clockMs;
-    const mayPropose = failure === null && raft.transferTarget === null && !store.isReadOnly;
+    const isPaused = store.isReadOnly || clock.isInDoubt;
+    const mayPropose = failure === null && raft.transferTarget === null && !isPaused;
     leader.round.earliestClockMs = mayPropose ? Math.min(leader.round.earliestClockMs, clockMs) : 0;
     if (now < leader.round.endsAt || store.appliedIndex < leader.round.index) return;
     // A deposed leader does not know the newest keys.

@@ -53,7 +53,7 @@ export interface NodeWatch {
 export class SimulatedNode extends Process implements PeersOwner {
   readonly id: NodeId;
   readonly disk: SimulatedDisk;
-  readonly wallClock = new WallClock(this.world, this.name);
+  readonly wallClock: WallClock;
   replica: Replica | null = null;
   /** The node stops by itself, on request or because its disk failed, and must be started again. */
   leaving = false;
@@ -95,6 +95,7 @@ export class SimulatedNode extends Process implements PeersOwner {
   ) {
     super(world, number, name, clockRate);
     this.id = id;
+    this.wallClock = new WallClock(world, name, id);
     this.inService = voters.includes(this.id);
     this.mustJoin = !this.inService;
     this.peers = new NodePeers(

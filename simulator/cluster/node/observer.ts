@@ -9,6 +9,8 @@ import { ReadyLeader } from '../invariants/ready-leader.js';
 import { ServedState } from '../invariants/served-state.js';
 import type { Invariants } from '../invariants/index.js';
 import type { KeyDeadlines } from '../invariants/key-deadlines.js';
+import type { OneWrongClock } from '../invariants/one-wrong-clock.js';
+import type { Plan } from '../plan.js';
 import type { Losses } from '../faults/losses.js';
 import { isSegment } from '../faults/rot.js';
 import type { PeerMessage, Replica, Report } from '../state-machines.js';
@@ -16,13 +18,15 @@ import type { NodeWatch, SimulatedNode } from './node.js';
 import { NodePromises } from './promises.js';
 import type { ReferenceStore } from '../oracle/index.js';
 import type { NodeViews } from './views.js';
+import { mayBeOutvoted } from './wall-clock.js';
 import type { Random } from '../random.js';
 
 export interface ObservedWorld {
   readonly now: number;
-  readonly plan: { readonly trailingEntries: number; readonly heartbeatMs: number };
+  readonly plan: Plan;
   readonly invariants: Invariants;
   readonly keyDeadlines: KeyDeadlines | null;
+  readonly wrongClock: OneWrongClock | null;
   readonly reference: ReferenceStore;
   readonly views: NodeViews;
   readonly losses: Losses;
@@ -92,7 +96,12 @@ export class NodeObserver implements NodeWatch {
     }
     const view = this.world.views.of(node);
     if (view === undefined || node.wiped) return;
-    this.world.keyDeadlines?.stepped(view.replica, node.wallClock.ms, this.world.now);
+    this.world.keyDeadlines?.stepped(
+      view.replica,
+      this.clockOf(node, view.replica),
+      this.world.now,
+    );
+    this.world.wrongClock?.stepped(node);
     this.world.invariants.stepped(view);
     this.servedState.stepped(view, node.clock);
     this.promises.get(node)?.stepped(node.clock, node.unreadBytes());
@@ -104,6 +113,7 @@ export class NodeObserver implements NodeWatch {
 
   stopped(node: SimulatedNode): void {
     this.world.views.down(node);
+    this.world.wrongClock?.stopped();
     this.promises.delete(node);
     this.readyLeaders.delete(node);
     if (node.leaving) this.world.faults.restartLater(node, this.world.random);
@@ -151,6 +161,7 @@ export class NodeObserver implements NodeWatch {
       case 'decision':
         if (report.phrase.code === 'log-truncated') this.cut(node, report.phrase);
         if (report.phrase.code === 'snapshot-damaged') this.world.count('snapshot rejected');
+        if (report.phrase.code === 'clock-outvoted') this.world.count('wrong clock hands over');
         if (report.phrase.code === 'not-ready-to-lead')
           this.world.count('replaying leader hands over');
         if (
@@ -181,6 +192,12 @@ export class NodeObserver implements NodeWatch {
       case 'entry':
       case 'routine':
     }
+  }
+
+  /** The clock by which the node decides. Only a clock that may be wrong can give way to another one. */
+  private clockOf({ id, wallClock }: SimulatedNode, { clock }: Replica): number {
+    const isReplaced = clock.isOutvoted && mayBeOutvoted(this.world.plan, id);
+    return isReplaced ? (clock.timeMs ?? 0) : wallClock.ms;
   }
 
   private rose(node: SimulatedNode): void {

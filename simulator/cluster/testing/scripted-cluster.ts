@@ -58,6 +58,11 @@ export class ScriptedCluster {
     for (const id of [PROXY, OTHER_PROXY]) this.reportStates(id);
   }
 
+  /** The monotonic clock of the nodes. */
+  get now(): number {
+    return this.#now;
+  }
+
   node(id: number): Replica {
     return this.#replicas.get(id) as Replica;
   }

@@ -18,8 +18,8 @@ export const DUE_KEY_EDITS: readonly Edit[] = [
   {
     name: 'a follower decides by its own clock which keys are due',
     file: 'services/node/raft-driver.ts',
-    right: 'effect.timeMs ?? this.#readClock()',
-    wrong: 'this.#readClock()',
+    right: 'effect.timeMs ?? clock.readTimeMs',
+    wrong: 'clock.readTimeMs',
     symptom: SEEN,
     course: courseOf([], { ...CLIENTS, wallClockErrorMsMax: 1_000 }),
   },

@@ -96,6 +96,35 @@ export interface PeerMessage {
     | { $case: 'leadershipRequest'; value: LeadershipRequest }
     | { $case: 'stateHashes'; value: StateHashes }
     | undefined;
+  /** A heartbeat has the question, and its reply has the report. A node that sends no report has no opinion. */
+  clockQuestion?: ClockQuestion | undefined;
+  clockReport?: ClockReport | undefined;
+}
+
+/** The leader asks for the time, to find out whether its wall clock is wrong. */
+export interface ClockQuestion {
+  /** The leader's monotonic clock, in microseconds. */
+  askedAtUs: number;
+  /** It is absent while the leader knows no majority that agrees on the time. */
+  verdict?: ClockVerdict | undefined;
+}
+
+/** Whether a majority agrees with the receiver's last report. */
+export interface ClockVerdict {
+  isRight: boolean;
+  /** A copy from that report. */
+  offsetMs: number;
+}
+
+export interface ClockReport {
+  /** A copy from the newest question of this term, if there was one. */
+  askedAtUs?: number | undefined;
+  /** In ms since 1970. */
+  wallClockMs: number;
+  /** The sender's wall clock minus its monotonic clock, but at least 0. */
+  offsetMs: number;
+  /** The last verdict on this clock. It is absent if there was none, or if a right clock has stepped since. */
+  isRight?: boolean | undefined;
 }
 
 /** Identifies an entry of the log. Both numbers are 0 for the position before the first entry. */
@@ -559,7 +588,7 @@ export const PeerMessages: MessageFns<PeerMessages> = {
 };
 
 function createBasePeerMessage(): PeerMessage {
-  return { term: 0, kind: undefined };
+  return { term: 0, kind: undefined, clockQuestion: undefined, clockReport: undefined };
 }
 
 export const PeerMessage: MessageFns<PeerMessage> = {
@@ -622,6 +651,12 @@ export const PeerMessage: MessageFns<PeerMessage> = {
       case 'stateHashes':
         StateHashes.encode(message.kind.value, writer.uint32(146).fork()).join();
         break;
+    }
+    if (message.clockQuestion !== undefined) {
+      ClockQuestion.encode(message.clockQuestion, writer.uint32(162).fork()).join();
+    }
+    if (message.clockReport !== undefined) {
+      ClockReport.encode(message.clockReport, writer.uint32(170).fork()).join();
     }
     return writer;
   },
@@ -840,6 +875,215 @@ export const PeerMessage: MessageFns<PeerMessage> = {
               $case: 'stateHashes',
               value: StateHashes.decode(reader, reader.uint32()),
             };
+            continue;
+          }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.clockQuestion = ClockQuestion.decode(reader, reader.uint32());
+            continue;
+          }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.clockReport = ClockReport.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseClockQuestion(): ClockQuestion {
+  return { askedAtUs: 0, verdict: undefined };
+}
+
+export const ClockQuestion: MessageFns<ClockQuestion> = {
+  encode(message: ClockQuestion, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.askedAtUs !== 0) {
+      writer.uint32(8).uint64(message.askedAtUs);
+    }
+    if (message.verdict !== undefined) {
+      ClockVerdict.encode(message.verdict, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ClockQuestion {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseClockQuestion();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.askedAtUs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.verdict = ClockVerdict.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseClockVerdict(): ClockVerdict {
+  return { isRight: false, offsetMs: 0 };
+}
+
+export const ClockVerdict: MessageFns<ClockVerdict> = {
+  encode(message: ClockVerdict, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.isRight !== false) {
+      writer.uint32(8).bool(message.isRight);
+    }
+    if (message.offsetMs !== 0) {
+      writer.uint32(16).uint64(message.offsetMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ClockVerdict {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseClockVerdict();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.isRight = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.offsetMs = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseClockReport(): ClockReport {
+  return { askedAtUs: undefined, wallClockMs: 0, offsetMs: 0, isRight: undefined };
+}
+
+export const ClockReport: MessageFns<ClockReport> = {
+  encode(message: ClockReport, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.askedAtUs !== undefined) {
+      writer.uint32(8).uint64(message.askedAtUs);
+    }
+    if (message.wallClockMs !== 0) {
+      writer.uint32(16).uint64(message.wallClockMs);
+    }
+    if (message.offsetMs !== 0) {
+      writer.uint32(24).uint64(message.offsetMs);
+    }
+    if (message.isRight !== undefined) {
+      writer.uint32(32).bool(message.isRight);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ClockReport {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseClockReport();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.askedAtUs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.wallClockMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.offsetMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isRight = reader.bool();
             continue;
           }
         }

@@ -3,7 +3,7 @@ import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 
 const CLOCK_SKEW_MS_MAX = 2_000;
 export const CLOCK_REMEDY =
-  "synchronise the clocks with NTP, because keys expire by the leader's clock";
+  'synchronise the clocks with NTP, because keys expire by the wall clock';
 
 interface Clock {
   readonly name: string;

@@ -5,6 +5,7 @@ import { encodeEntries } from '#core/storage/log/entry-line.js';
 import { PeerMessage as Generated } from '#proto/generated/relevo/v1/peer.js';
 import { decodePeerFrame, encodePeerFrame } from '#runtime/rpc/peer/codec.js';
 import { MalformedMessage } from '#core/protobuf/index.js';
+import type { ClockNote } from '#services/replica/clock.js';
 import type { PeerMessage } from '#services/replica/ports.js';
 import { fromWire, toWire } from './peer-codec.js';
 
@@ -56,7 +57,19 @@ const RAFT: readonly WithoutTerm<Message>[] = [
   { type: 'timeout-now' },
 ];
 
+const report = { type: 'report', wallClockMs: 1.8e12, offsetMs: 1.7e12 } as const;
+const CLOCK_NOTES: readonly ClockNote[] = [
+  { type: 'question', askedAtUs: 5 },
+  { type: 'question', askedAtUs: 5, verdict: { isRight: true, offsetMs: 6 } },
+  { type: 'question', askedAtUs: 5, verdict: { isRight: false, offsetMs: 0 } },
+  { ...report, standing: 'unknown' },
+  { ...report, standing: 'right', askedAtUs: 0 },
+  { ...report, standing: 'wrong', askedAtUs: 5 },
+];
+const heartbeat = { type: 'heartbeat-reply', term: term(7), round: 4, matchIndex: index } as const;
+
 const MESSAGES: readonly PeerMessage[] = [
+  ...CLOCK_NOTES.map((clock): PeerMessage => ({ type: 'raft', message: heartbeat, clock })),
   ...RAFT.map((each): PeerMessage => ({ type: 'raft', message: { ...each, term: term(7) } })),
   { type: 'forward-request', id: 4, request },
   { type: 'forward-reply', id: 4, reply },
@@ -85,7 +98,7 @@ test('a field with the wrong wire type is skipped, so it grants no vote', () => 
 
 test('fields of a later release are skipped', () => {
   const inner = [0x08, 1, 0x48, 5, 0xa2, 1, 1, 9];
-  const bytes = Uint8Array.of(0x08, 7, 0x2a, inner.length, ...inner, 0xa2, 1, 1, 9);
+  const bytes = Uint8Array.of(0x08, 7, 0x2a, inner.length, ...inner, 0xa2, 6, 1, 9);
   expect(read(bytes)).toEqual({
     type: 'raft',
     message: { type: 'vote-reply', term: 7, granted: true },

@@ -17,10 +17,12 @@ import { decodeLines, type Storage } from '#core/storage/index.js';
 import type { PeerFrame } from '#runtime/rpc/peer/codec.js';
 import { restoreReply, restoreRequest } from '#runtime/rpc/envelope/codec.js';
 import { sendable } from '#runtime/rpc/envelope/sendable.js';
+import type { ClockNote } from '#services/replica/clock.js';
 import type { PeerMessage } from '#services/replica/ports.js';
 
 type LineSource = Pick<Storage, 'linesBetween' | 'chainAt'>;
 type Body = NonNullable<PeerFrame['kind']>;
+type ClockFields = Pick<PeerFrame, 'clockQuestion' | 'clockReport'>;
 type RaftBody = Exclude<
   Body,
   { $case: 'forwardRequest' | 'forwardReply' | 'leadershipRequest' | 'stateHashes' }
@@ -31,7 +33,11 @@ type RaftBody = Exclude<
  */
 export function toWire(message: PeerMessage, log: LineSource): PeerFrame {
   return message.type === 'raft'
-    ? { term: message.message.term, kind: toBody(message.message, log) }
+    ? {
+        term: message.message.term,
+        kind: toBody(message.message, log),
+        ...clockToWire(message.clock),
+      }
     : { term: 0, kind: toBody(message, log) };
 }
 
@@ -99,7 +105,8 @@ function toBody(value: Message | Exclude<PeerMessage, { type: 'raft' }>, log: Li
 }
 
 /** Maps a received message. Throws `MalformedMessage`, or `LinesMalformed` of the storage. */
-export function fromWire({ term, kind }: PeerFrame): PeerMessage {
+export function fromWire(frame: PeerFrame): PeerMessage {
+  const { term, kind } = frame;
   if (kind === undefined)
     throw new MalformedMessage('a message of no known kind; is the other node newer than this?');
   const { $case, value } = kind;
@@ -115,7 +122,7 @@ export function fromWire({ term, kind }: PeerFrame): PeerMessage {
     case 'stateHashes':
       return { type: 'state-hashes', hashes: value.hashes };
     default:
-      return { type: 'raft', message: toRaftMessage(toTerm(term), kind) };
+      return { type: 'raft', message: toRaftMessage(toTerm(term), kind), ...clockFromWire(frame) };
   }
 }
 
@@ -187,6 +194,21 @@ function toRaftMessage(term: Term, { $case, value }: RaftBody): Message {
     case 'timeoutNow':
       return { type: 'timeout-now', term };
   }
+}
+
+function clockToWire(note: ClockNote | undefined): ClockFields {
+  if (note === undefined) return {};
+  if (note.type === 'question') return { clockQuestion: note };
+  const isRight = note.standing === 'unknown' ? undefined : note.standing === 'right';
+  return { clockReport: { ...note, isRight } };
+}
+
+function clockFromWire({ clockQuestion, clockReport }: ClockFields): { clock?: ClockNote } {
+  if (clockQuestion !== undefined) return { clock: { type: 'question', ...clockQuestion } };
+  if (clockReport === undefined) return {};
+  const { isRight, ...report } = clockReport;
+  if (isRight === undefined) return { clock: { type: 'report', ...report, standing: 'unknown' } };
+  return { clock: { type: 'report', ...report, standing: isRight ? 'right' : 'wrong' } };
 }
 
 /** As usual in Protocol Buffers, an absent message stands for its default values. */

@@ -13,17 +13,18 @@ export class JudgedReplica extends Replica {
   private readonly roles: RoleDecisions;
   private readonly duties: DutyDecisions;
 
-  /** `committed` is the growing log of the cluster, from index 1. */
+  /** `committed` is the growing log of the cluster, from index 1. `mayBeOutvoted`: this clock may be wrong. */
   constructor(
     config: ReplicaConfig,
     from: RecoveredReplica,
     ports: Ports,
     committed: readonly Entry[],
+    mayBeOutvoted: boolean,
   ) {
     const recorder = { output: emptyOutput() };
     super(config, from, recording(ports, recorder));
     this.recorder = recorder;
-    this.roles = new RoleDecisions(config, this);
+    this.roles = new RoleDecisions(config, this, mayBeOutvoted);
     this.duties = new DutyDecisions(config, this, committed);
   }
 

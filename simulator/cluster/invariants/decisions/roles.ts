@@ -29,6 +29,8 @@ class TermEvidence {
   electedAt = Infinity;
   /** Whether this node has led with entries left to apply, before it was healthy with its current state. */
   hasLedWhileCatchingUp = false;
+  /** Whether this leader has found its wall clock wrong. */
+  wasOutvoted = false;
   readonly answeredAt = new Map<NodeId, number>();
   /** The index that each follower has acknowledged in its last reply to entries; 0 after a refusal. */
   readonly acknowledged = new Map<NodeId, number>();
@@ -53,6 +55,7 @@ export class RoleDecisions {
   constructor(
     private readonly config: ReplicaConfig,
     private readonly replica: Replica,
+    private readonly mayBeOutvoted: boolean,
   ) {}
 
   after(event: ReplicaEvent, output: RoleOutput, now: number): void {
@@ -70,6 +73,7 @@ export class RoleDecisions {
     if (raft.role === 'leader') {
       const hasEntries = this.replica.store.appliedIndex < raft.commitIndex;
       this.term.hasLedWhileCatchingUp ||= hasEntries && !this.wasHealthy;
+      this.term.wasOutvoted ||= this.replica.clock.isOutvoted;
       this.term.electedAt = Math.min(this.term.electedAt, now);
       if (this.isMajoritySilent(NO_QUORUM_MS, now)) this.quorumSilentAt = now;
     }
@@ -148,11 +152,12 @@ export class RoleDecisions {
     const { role, transferTarget, membership } = this.replica.raft;
     if (this.diskStalledAt >= this.term.electedAt) return;
 
+    const hasWrongClock = this.mayBeOutvoted && this.term.wasOutvoted;
     // So load alone never moves the leadership.
     if (transferTarget !== null)
       this.justify(
         'a leader that can serve hands over only on request',
-        this.wasAskedToLeave || this.term.hasLedWhileCatchingUp,
+        this.wasAskedToLeave || this.term.hasLedWhileCatchingUp || hasWrongClock,
       );
     if (role !== 'leader' && membership.voters.includes(this.config.nodeId)) {
       const isAlone = this.isMajoritySilent(this.config.electionTimeoutMsMax, now);

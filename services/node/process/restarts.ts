@@ -64,7 +64,9 @@ export async function serveWithRestarts(
     return 'its disk was full, and has room again';
   };
   const restartIfPossible = async (): Promise<void> => {
-    if (!(node instanceof DiskFailed)) {
+    // The start is tried in any case, because it may need less, and a failing disk may not tell its free space.
+    if (node instanceof DiskFailed) await hasRoom().catch(() => false);
+    else {
       const reason = await findReason(node);
       if (reason === null) return;
       log('warn', 'starts-again', { message: `starts again: ${reason}` });

@@ -49,7 +49,41 @@ test('a proxy with a restored cluster ends the alarm by its greeting', () => {
   expect(servers.set('dead', 'proxy').write(READ).result).toEqual(A_NODE);
 });
 
+test('a loss is found while one node is dead', () => {
+  expect(goneBack().set('dead', 'proxy', 'bob').write(READ).result).toBe('writes-lost');
+});
+
+test('a revision that the client has only read counts if two nodes have shown it', () => {
+  const servers = Object.assign(new Servers(), { revision: 100 });
+  for (const servedBy of [1, 2]) Object.assign(servers, { servedBy }).write(READ);
+  servers.revision = 2;
+  expect(servers.set('dead', 'proxy').write(READ).result).toBe('writes-lost');
+});
+
 describe('no alarm comes from', () => {
+  test('a diverged node that has answered reads from ahead', () => {
+    const servers = Object.assign(new Servers(), { revision: 100, servedBy: 1 });
+    servers.write(READ);
+    Object.assign(servers, { revision: 101, servedBy: 2 }).write(READ);
+    servers.write(READ);
+    servers.revision = 100;
+    expect(servers.set('dead', 'proxy').write(READ).result).toEqual(A_NODE);
+  });
+
+  test.each(NODES)('a diverged %s that is behind: another node answers', (wrong) => {
+    const servers = Object.assign(goneBack(), { revision: 100 }).set('dead', 'proxy', ...NODES);
+    servers.revisions.set(wrong, 99);
+    expect(servers.set('serves', wrong).write(READ).result).toBe('timeout');
+    const { result } = servers.set('serves', ...NODES).write(READ);
+    expect(NODES.filter((node) => node !== wrong)).toContain(result);
+  });
+
+  test.each(NODES)('a diverged leader %s that has answered a write from ahead', (wrong) => {
+    const servers = goneBack().set('dead', 'proxy');
+    servers.revisions.set(wrong, 100);
+    expect(servers.write(READ).result).toBe(wrong);
+  });
+
   test.each([
     ['the stored answer of a write', {}],
     ['a stale read', { kind: RequestKind.staleRead }],

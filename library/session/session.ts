@@ -452,7 +452,8 @@ export class ClientSession {
     if (reply.outcome !== Outcome.ok) return false;
     const loss = this.#lostWrites.record(call, reply, this.#dialer.isAtLastResort);
     if (loss === null) return false;
-    if (!call.isSettled) this.#settlements.fail(call, 'refused', 'writes-lost', loss);
+    if (this.#lostWrites.isFound && !call.isSettled)
+      this.#settlements.fail(call, 'refused', 'writes-lost', loss);
     this.#disconnect(loss, now);
     return true;
   }

@@ -50,6 +50,10 @@ export class Servers {
   now = 0;
   /** The revision in the answers of all servers. */
   revision = 1;
+  /** The servers that have another one. */
+  readonly revisions = new Map<string, number>();
+  /** The id of the node in all answers. */
+  servedBy = 0;
   /** Every address that was dialled, and every request that has arrived, in order. */
   readonly dials: string[] = [];
   readonly received: { readonly address: string; readonly request: Request }[] = [];
@@ -159,7 +163,9 @@ export class Servers {
         this.#report(connection, { type: 'connected', welcome: this.#welcomeOf(address) });
       } else {
         this.received.push({ address, request });
-        const replies = answer(request, behaviour, address, this.revision);
+        const revision = this.revisions.get(address) ?? this.revision;
+        const replies = answer(request, behaviour, address, revision);
+        for (const reply of replies) reply.servedBy = this.servedBy;
         this.#report(connection, { type: 'replies', replies });
       }
     }

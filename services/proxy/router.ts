@@ -233,6 +233,7 @@ export class Router {
       if (!ids.includes(node.id)) this.#disconnect(node, now, 'it is no longer a member');
     }
     health.setNodes(ids);
+    this.#dispatcher.lostWrites.recordMembers(health.nodes);
     this.#reroute(now);
   }
 
@@ -240,7 +241,7 @@ export class Router {
     if (!node.connected) return;
     node.recordState(state, now);
     this.#dispatcher.monotonicReads.recordState(state);
-    this.#dispatcher.lostWrites.recordState(node);
+    this.#dispatcher.lostWrites.recordState(node, state);
     this.#failovers.recordState(node.id, state, node.requests.writesWaitingSince, now);
     if (state.leader !== 0 && state.term > this.#electedTerm) this.#recordElection(state.term);
     this.#reroute(now);

@@ -202,9 +202,10 @@ const CASES: readonly {
   {
     rule: 'provesLostWrites',
     scenario: (bench) => {
-      bench.state(2, { leader: 1, origin: 5, revision: 9 });
+      for (const node of [2, 3]) bench.state(node, { leader: 1, origin: 5, revision: 9 });
       bench.request(CLIENT, read(1));
-      answer(bench, 2, { payload: encode(RangeResponse, { header: { revision: 8 } }) });
+      for (const node of [2, 3])
+        answer(bench, node, { payload: encode(RangeResponse, { header: { revision: 8 } }) });
       return bench.takeAnswers(CLIENT).map(({ code }) => code);
     },
     kept: ['writes-lost'],

@@ -1,4 +1,7 @@
 /** One node gets a wrong state: for a moment, only this node refuses the puts that it applies. */
+import { sized } from '#testing/jest/size.js';
+import { seeds } from '#testing/jest/seed.js';
+import { runWithDivergedNode } from './experiments/diverged-node.js';
 import { quietPlan } from './experiments/availability.js';
 import { capacityOf } from './node/config.js';
 import type { SimulatedNode } from './node/node.js';
@@ -63,4 +66,8 @@ test('the alarm survives a restart, and ends when the node gets the snapshot of 
   world.run(world.now + 2_000);
   expect(wrong.replica?.counters.snapshotsInstalled).toBe(1);
   expect(alarmsIn(world)).toEqual([]);
+});
+
+test.each(seeds(sized(15)))('no proxy refuses keys because of one wrong node: seed %i', (seed) => {
+  expect(runWithDivergedNode(seed)).toBeNull();
 });

@@ -291,8 +291,13 @@ export class Dispatcher {
 
   /** Returns the node for a request, or null if it must wait. */
   #pickNode(pending: PendingRequest): TrackedNode | null {
-    const { type, skipsLeader } = pending;
+    const { type, skipsLeader, tooOldAt } = pending;
     const { writes, reads } = this.#parts;
+    if (tooOldAt !== null) {
+      // Even without READ_FROM_LEADER, because after a loss only the leader and one follower may be left.
+      const nodes = [...reads.candidates('read'), writes.writer];
+      return nodes.find((node) => node?.id !== tooOldAt && node?.hasRoom === true) ?? null;
+    }
     const node =
       type === 'write' ? writes.pickNode() : reads.pickNode(skipsLeader ? 'stale' : type);
     return node?.requests.hasRoomFor(pending) === true ? node : null;
@@ -396,11 +401,11 @@ export class Dispatcher {
 
   /**
    * Records the revision of a reply, and returns whether the client may get that reply. If not, the request belongs in
-   * the queue: as a linearizable read, or to be refused.
+   * the queue: as a linearizable read, for another node, or to be refused.
    */
   #accept(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): boolean {
     const revision = readRevision(reply, pending.isWatch);
-    if (revision !== null) this.lostWrites.recordReply(node, pending, reply, revision);
+    if (revision !== null && !this.lostWrites.accept(node, pending, reply, revision)) return false;
     if (pending.type !== 'write' && this.lostWrites.refuses(pending.request)) return false;
     return this.monotonicReads.accept(pending, reply, revision, now);
   }

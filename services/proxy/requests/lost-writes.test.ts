@@ -44,8 +44,8 @@ function start(hasParallelReads = false): Bench {
 }
 
 /** The nodes answer all that they were sent. */
-function answer(bench: Bench, change: Partial<Reply>): void {
-  for (const node of NODES) {
+function answer(bench: Bench, change: Partial<Reply>, nodes = NODES): void {
+  for (const node of nodes) {
     const replies = bench.takeSent(node).map(({ id }) => reply(id, change));
     bench.handle({ type: 'node-replies', node, replies });
   }
@@ -82,6 +82,24 @@ describe('a linearizable read that is older than a committed revision', () => {
     expect(ask(bench, range(2), at(100))).toEqual(['writes-lost']);
   });
 
+  test('is found by a new leader and its only follower, while the old leader is cut off from them', () => {
+    const bench = start();
+    ask(bench, write(1), at(101));
+    const state = { term: 2, leader: 2, origin: 5, revision: 100 };
+    bench.state(2, { ...state, role: NodeRole.leader });
+    bench.state(3, state);
+    bench.request(CLIENT, range(2));
+    answer(bench, at(100), [3, 2]);
+    expect(codes(bench.takeAnswers(CLIENT))).toEqual([refused(2)]);
+  });
+
+  test('is found at the only voter', () => {
+    const bench = start();
+    for (const node of [2, 3]) bench.handle({ type: 'node-lost', node });
+    bench.state(1, { role: NodeRole.leader, leader: 1, origin: 5, revision: 2, voters: 1 });
+    expect(ask(bench, range(1), at(2))).toEqual(['writes-lost']);
+  });
+
   test('is found although another cluster without a leader has answered in between', () => {
     const bench = start();
     restart(bench, { origin: 6, leader: 0 });
@@ -103,6 +121,7 @@ describe('a linearizable read that is older than a committed revision', () => {
     const replies = bench.takeSent(2).map(({ id }) => reply(id, { ...at(99), evidence }));
     bench.handle({ type: 'node-replies', node: 2, replies });
     bench.answerWithEvidence(1, { index });
+    answer(bench, at(99), [3]);
     expect(bench.takeAnswers(CLIENT).map(({ code }) => code)).toEqual(expected);
   });
 });
@@ -150,6 +169,76 @@ describe('there is no alarm', () => {
     const bench = threeNodes();
     ask(bench, write(1), at(100));
     expect(ask(bench, read(2), at(2))).toEqual(['']);
+  });
+});
+
+describe('one diverged node causes no alarm', () => {
+  const FOLLOWER = { leader: 1, origin: 5, revision: 100 };
+  const LEADER = { ...FOLLOWER, role: NodeRole.leader };
+  const readAt100 = (bench: Bench, id: number) => ask(bench, range(id), at(100));
+
+  test.each(['', 'diverged'])('a follower that is ahead, with the problem "%s"', (problem) => {
+    const bench = start();
+    bench.state(3, { ...FOLLOWER, revision: 101, appliedIndex: 11, problem });
+    expect(readAt100(bench, 1)).toEqual(['']);
+    restart(bench, { revision: 100 });
+    expect(readAt100(bench, 2)).toEqual(['']);
+  });
+
+  test('a follower that answers a read from ahead', () => {
+    const bench = start();
+    expect(ask(bench, range(1), at(101))).toEqual(['']);
+    expect(readAt100(bench, 2)).toEqual(['']);
+  });
+
+  test('a follower that is behind: another node answers', () => {
+    const bench = start();
+    bench.request(CLIENT, range(1));
+    answer(bench, at(99), [2]);
+    expect(bench.takeAnswers(CLIENT)).toEqual([]);
+    answer(bench, at(100), [3]);
+    expect(bench.takeAnswers(CLIENT)).toMatchObject([at(100)]);
+  });
+
+  test.each<[string, (bench: Bench) => void]>([
+    ['a read', (bench) => readAt100(bench, 2)],
+    ['a state', (bench) => bench.state(1, { ...LEADER, revision: 101 })],
+    [
+      'its own report',
+      (bench) =>
+        bench.state(1, { ...LEADER, revision: 101, appliedIndex: 11, problem: 'diverged' }),
+    ],
+  ])('a leader that is ahead, and dies after %s has shown that', (_, show) => {
+    const bench = start();
+    ask(bench, write(1), at(101));
+    show(bench);
+    if (bench.router.view().nodes[0]?.state?.problem === '') ask(bench, write(3), at(102));
+    restart(bench, { revision: 100 });
+    expect(readAt100(bench, 4)).toEqual(['']);
+  });
+
+  test('a leader whose answer a follower has forwarded', () => {
+    const bench = start();
+    bench.state(1, { ...LEADER, revision: 101 });
+    ask(bench, range(1), { ...at(101), servedBy: 1 });
+    expect(readAt100(bench, 2)).toEqual(['']);
+  });
+
+  test('a removed node does not confirm the next one', () => {
+    const bench = start();
+    bench.state(3, { ...FOLLOWER, revision: 200 });
+    bench.handle({ type: 'nodes', nodes: [1, 2] });
+    bench.state(2, { ...FOLLOWER, revision: 101 });
+    expect(readAt100(bench, 1)).toEqual(['']);
+  });
+
+  test('and hides no later loss', () => {
+    const bench = start();
+    bench.state(3, { ...FOLLOWER, revision: 99 });
+    bench.state(3, FOLLOWER);
+    ask(bench, write(1), at(101));
+    restart(bench, { revision: 100 });
+    expect(ask(bench, range(2), at(100))).toEqual(['writes-lost']);
   });
 });
 

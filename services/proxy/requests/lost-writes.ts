@@ -1,14 +1,24 @@
 /**
  * Notices that the cluster has gone back in time, and has lost writes that this proxy has seen. The proxy then stops
  * serving keys, and its restart accepts the loss. core/envelope/revisions.ts says which replies are evidence.
+ *
+ * One node whose state has diverged must not stop the proxy. If it is ahead, its revisions do not count
+ * (committed-revision.ts). If it is behind, a second node answers the read.
  */
 import { METHODS } from '#core/api/methods.js';
-import { RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
+import {
+  NodeRole,
+  RequestKind,
+  type NodeState,
+  type Reply,
+  type Request,
+} from '#core/envelope/frames.js';
 import { mustBeCurrent } from '#core/envelope/revisions.js';
 import { phrase, toEnglish } from '#core/events/phrase.js';
 import type { TrackedNode } from '../health.js';
 import type { RouterRules } from '../rules.js';
 import type { Report } from '../types.js';
+import { CommittedRevision } from './committed-revision.js';
 import type { PendingRequest } from './pending-request.js';
 
 /** The requests with which an operator looks at the cluster, and repairs it. */
@@ -31,8 +41,7 @@ export class LostWrites {
   readonly #report: Report;
   /** The last cluster that had a leader. The members of etcd report no origin, so they never are such a cluster. */
   #cluster: { readonly id: string; readonly origin: number } | null = null;
-  /** The newest revision that a node of that cluster has shown. */
-  #committedRevision = 0;
+  #committed = new CommittedRevision();
   #refusal: string | null = null;
 
   constructor(rules: RouterRules, report: Report) {
@@ -46,32 +55,49 @@ export class LostWrites {
   }
 
   /** Call it after each state of a node. A new cluster ends the refusal: its operator has chosen which data stays. */
-  recordState(node: TrackedNode): void {
-    const { origin = 0, leader = 0, revision = 0 } = node.state ?? {};
+  recordState(node: TrackedNode, state: NodeState): void {
+    const { origin = 0, leader } = state;
     if (origin !== 0 && leader !== 0 && !this.#isInCluster(node)) {
       this.#cluster = { id: node.clusterId, origin };
-      this.#committedRevision = 0;
+      this.#committed = new CommittedRevision();
       this.#refusal = null;
     }
-    this.#recordRevision(node, revision);
+    if (this.#isInCluster(node)) this.#committed.recordState(node, state);
+  }
+
+  recordMembers(members: readonly TrackedNode[]): void {
+    this.#committed.keepOnly(members);
   }
 
   /** Returns the revision that a linearizable read must reach, if it is sent to this node now. */
   committedRevisionAt(node: TrackedNode): number {
-    return this.#isInCluster(node) ? this.#committedRevision : 0;
+    return this.#isInCluster(node) ? this.#committed.value : 0;
   }
 
-  /** Call it for each reply with a revision, and for that of a parallel read only after its confirmation. */
-  recordReply(node: TrackedNode, pending: PendingRequest, reply: Reply, revision: number): void {
-    this.#recordRevision(node, revision);
-    const committed = pending.committedRevision;
+  /**
+   * Call it for each reply with a revision, and for that of a parallel read only after its confirmation. Returns false
+   * if the reply is too old, and another node than `pending.tooOldAt` must answer.
+   */
+  accept(node: TrackedNode, pending: PendingRequest, reply: Reply, revision: number): boolean {
+    const isForwarded = reply.servedBy !== 0 && reply.servedBy !== node.id;
+    if (!isForwarded && this.#isInCluster(node)) this.#committed.recordReply(node, revision);
     const isEvidence = mustBeCurrent(pending.request.kind, pending.position, reply);
-    if (!isEvidence || this.#refusal !== null) return;
-    if (!this.#rules.provesLostWrites(revision, committed)) return;
+    if (!isEvidence || this.#refusal !== null) return true;
 
+    const expected = pending.committedRevision;
+    if (revision < expected) this.#committed.recordOlderRead(node, revision);
+    const committed = Math.min(expected, this.#committed.value);
+    if (!this.#rules.provesLostWrites(revision, committed)) return true;
+
+    const isOnlyVoter = node.state?.role === NodeRole.leader && node.state.voters === 1;
+    if (pending.tooOldAt === null && !isOnlyVoter) {
+      pending.tooOldAt = node.id;
+      return false;
+    }
     const event = phrase('writes-lost', { revision, committed });
     this.#refusal = toEnglish(event).replace(' · ', '; ');
     this.#report({ type: 'writes-lost', phrase: event });
+    return true;
   }
 
   /**
@@ -82,11 +108,6 @@ export class LostWrites {
     if (this.#refusal === null) return false;
     const isLivenessProbe = kind === RequestKind.staleRead && method === METHODS.ListAlarms.number;
     return !isLivenessProbe && !SESSION_KINDS.includes(kind) && !OPERATOR_METHODS.includes(method);
-  }
-
-  #recordRevision(node: TrackedNode, revision: number): void {
-    if (revision > this.#committedRevision && this.#isInCluster(node))
-      this.#committedRevision = revision;
   }
 
   #isInCluster({ clusterId, state }: TrackedNode): boolean {

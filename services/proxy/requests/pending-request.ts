@@ -119,6 +119,8 @@ export class PendingRequest implements OutgoingCall {
   sentAt = 0;
   /** The newest revision that the proxy knew to be committed then (lost-writes.ts). */
   committedRevision = 0;
+  /** The id of the node whose answer was older than that, or null. Only other nodes get the next attempts. */
+  tooOldAt: number | null = null;
   /** The node of the current attempt. It is null while the request waits in the proxy. */
   node: AssignedNode | null = null;
   /** The id of the current attempt. Each attempt has its own id, so that replies to earlier attempts are ignored. */

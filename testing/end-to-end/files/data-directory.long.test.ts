@@ -285,7 +285,7 @@ function newestFile({ dataDirectory }: ClusterNode, folder: 'snapshots' | 'log')
   return join(dataDirectory, folder, names.sort().at(-1) ?? '');
 }
 
-function changeSnapshot(node: ClusterNode, from: string, to: string): void {
+function changeSnapshot(node: ClusterNode, from: string | RegExp, to: string): void {
   const path = newestFile(node, 'snapshots');
   const [header, ...lines] = readFileSync(path, 'utf8').replace(from, to).split('\n').slice(0, -2);
   writeFileSync(path, Buffer.concat([...lineFile(Buffer.from(`${header}\n`), lines)]));
@@ -319,9 +319,12 @@ describe('after a bug', () => {
     const cy = cluster.node('cy');
     await cluster.stop('cy');
     changeSnapshot(cy, '"right"', '"wrong"');
+    // It is also ahead, which the proxy must not take for lost writes.
+    changeSnapshot(cy, /(?<="state":.*"revision":)\d+/, '99');
     await cluster.start('cy');
     const problemOfCy = async () => (await cluster.status()).nodes.at(-1)?.problem;
     await until('cy has diverged', async () => (await problemOfCy()) === 'diverged');
+    expect((await cluster.status()).nodes.at(-1)?.state?.revision).toBeGreaterThanOrEqual(99);
 
     const shown = await relevo('cluster');
     expect(shown).toMatchObject({

@@ -29,6 +29,11 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'crash states, damaged files and power failures',
   },
   {
+    name: 'other-kernel',
+    file: 'dist/testing/power-cuts/other-kernel/main.js',
+    checks: 'a failed sync on ext4 under the kernel of Debian 13, in QEMU',
+  },
+  {
     name: 'faults',
     file: 'dist/testing/fault-injection/main.js',
     checks: 'real processes under load and faults',

@@ -161,6 +161,7 @@ const FAULTS = [
   faults('over-etcd', '--runs 2 --seed $SEED'),
   faults('etcd-resets', '--seconds 30 --seed $SEED'),
   stage('power-cuts', `${PROGRAM} storage-check cuts --seed $SEED`),
+  program('other-kernel'),
   program('attack', '--seconds 180 --seed $SEED'),
   needing(
     NEWEST_ETCD,

@@ -25,12 +25,12 @@ export const CHROMIUM = [process.env['CHROMIUM_PATH'], ...PATHS].find(
   (path) => path !== undefined && existsSync(path),
 );
 
-export function launch(): Promise<Browser> {
+export function launch(moreArguments: readonly string[] = []): Promise<Browser> {
   if (CHROMIUM === undefined) throw new Error('no Chromium: install it, or set CHROMIUM_PATH');
   // Root may not use its sandbox.
   const isRoot = process.getuid?.() === 0;
   return chromium.launch({
     executablePath: CHROMIUM,
-    args: isRoot ? [...ARGUMENTS, '--no-sandbox'] : ARGUMENTS,
+    args: [...ARGUMENTS, ...(isRoot ? ['--no-sandbox'] : []), ...moreArguments],
   });
 }

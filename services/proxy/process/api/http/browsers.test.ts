@@ -50,3 +50,12 @@ test.each([
     expect(isAllowed({ corsOrigins }, { host: 'app', 'sec-fetch-site': site })).toBe(expected);
   },
 );
+
+test('without the header Sec-Fetch-Site, a browser is known by its name', () => {
+  const isAllowedAs = (agent: string): boolean =>
+    isAllowed({}, { host: '10.0.0.1', 'user-agent': agent });
+  expect(
+    isAllowedAs('Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0'),
+  ).toBe(false);
+  expect(isAllowedAs('Mozilla/5.0 (Windows NT; Windows NT 10.0) WindowsPowerShell/5.1')).toBe(true);
+});

@@ -4,7 +4,9 @@
  * - A page can give its own name the address of the proxy (DNS rebinding). So without TLS, `Host` must be a name that
  *   no stranger controls. With TLS, the browser refuses the proxy's certificate under such a name.
  * - A page can load a value as a script, a picture or a frame, with the login that the browser remembers. Over TLS and
- *   loopback, a browser marks such a request with `Sec-Fetch-Site`. Elsewhere, `INERT_HEADERS` hide the answer.
+ *   loopback, a browser marks such a request with `Sec-Fetch-Site`. Elsewhere, only its `User-Agent` shows it, which is
+ *   also all that is left if nginx has replaced `Host`. In some browsers, a script may change that header.
+ * - `INERT_HEADERS` make an answer useless to a page whose request has passed all the same.
  */
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
@@ -81,13 +83,14 @@ export class BrowserGuard {
   }
 
   #checkSite({ headers }: IncomingMessage): string | null {
-    const { origin, host = '', 'sec-fetch-site': site } = headers;
-    // With `none`, the user has typed the address.
-    if (origin !== undefined || site === undefined || site === 'none') return null;
+    const { origin, host = '', 'sec-fetch-site': site, 'user-agent': agent = '' } = headers;
+    // With `none`, the user has typed the address. Each browser names Gecko, but PowerShell only Mozilla.
+    const mayBePage = site === undefined ? agent.includes('Gecko') : site !== 'none';
+    if (origin !== undefined || !mayBePage) return null;
     // Behind a reverse proxy, a page can have the origin of the API.
     const ownOrigins = ['*', `https://${host}`, `http://${host}`];
-    if (site === 'same-origin' && ownOrigins.some((each) => this.origins.includes(each)))
-      return null;
-    return 'a web page may not load or link to keys; use fetch, and add the origin of the page to CORS on the proxy';
+    const mayBeOwn = site === undefined || site === 'same-origin';
+    if (mayBeOwn && ownOrigins.some((each) => this.origins.includes(each))) return null;
+    return 'a web page may not load or link to keys; use curl, or fetch from a page whose origin is in CORS on the proxy';
   }
 }

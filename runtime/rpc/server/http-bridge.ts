@@ -19,13 +19,7 @@ export interface HttpExchange {
 }
 
 /** These headers describe one connection, so they are not forwarded (RFC 9110, 7.6.1). */
-const HOP_BY_HOP_HEADERS = new Set([
-  'connection',
-  'keep-alive',
-  'transfer-encoding',
-  'te',
-  'expect',
-]);
+const HOP_BY_HOP_HEADERS = new Set(['connection', 'keep-alive', 'transfer-encoding', 'te']);
 
 export class HttpBridge {
   readonly #serveHttp1: (socket: Socket) => void;
@@ -94,6 +88,7 @@ function forward(exchange: HttpExchange, socket: Socket): void {
   const [method, path] = [byName.get(':method'), byName.get(':path')];
   const http1Request = request({ method, path, headers, createConnection: () => socket });
   let isAnswered = false;
+  http1Request.on('continue', () => exchange.respond([[':status', '100']]));
   http1Request.on('response', (response: IncomingMessage) => {
     isAnswered = true;
     exchange.respond([

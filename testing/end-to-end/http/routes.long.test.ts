@@ -288,6 +288,15 @@ test('the routes work in HTTP/2', async () => {
     const [headers] = (await once(stream.end(body), 'response')) as [Record<string, string>];
     return `${headers[':status']} ${(await stream.toArray()).join('')}`;
   };
+  const asking = session.request({
+    ':method': 'PUT',
+    ':path': `/v1/${key}`,
+    expect: '100-continue',
+  });
+  await once(asking, 'continue');
+  expect(await once(asking.end('40'), 'response')).toContainEqual(
+    expect.objectContaining({ ':status': 204 }),
+  );
   expect(await send('PUT', '', '41')).toBe('204 ');
   expect(await send('POST', '?add=1')).toBe('200 42');
   expect(await send('POST', '?add=1', 'body')).toMatch(/^400 .*PUT/);

@@ -53,9 +53,10 @@ function problemsInBashOrZsh(command: string): string[] {
 
 /**
  * Allows only plain words, after a program that Windows has too. PowerShell can swallow a `--` without quotes,
- * which matters if an option follows.
+ * which matters if an option follows. A URL with a query needs double quotes, and must have no % or $.
  */
 function worksOnWindows(line: string): boolean {
+  if (/^curl(?: -X [A-Z]+)? (?:[\w./:]+|"[\w./:?=&]+")$/.test(line)) return true;
   return /^(?:np[mx]|node|docker|etcdctl|git|relevo)(?: (?:"--"|--(?!.* -)|--\w[\w-]*|\w[\w./:+-]*))*$/.test(
     line,
   );

@@ -1,6 +1,7 @@
 /** Long polls of plain HTTP, and what its clients see of failures. */
+import { connect, constants } from 'node:http2';
 import { wipe } from '../processes.js';
-import { followersOf, leaderOf, ownCluster, sharedCluster, until } from '../fixture.js';
+import { afterTest, followersOf, leaderOf, ownCluster, sharedCluster, until } from '../fixture.js';
 import { httpClient, metric, untilWatches, type Http } from './client.js';
 
 const OPTIONS = { environment: { QUEUE_TIMEOUT: '3s' } };
@@ -173,4 +174,20 @@ test('a poll does not wait for the revisions of a wiped cluster', async () => {
   // The new key has the revision of the old one.
   await http('PUT kv/a', { body: 'new' });
   expect((await poll(http, 'prefix/', tag)).text).toBe('{"a":"new"}\n');
+});
+
+test('the copies of a long key count as memory, until a caller of HTTP/2 leaves', async () => {
+  const { endpoint, cluster, key } = await start();
+  const session = connect(`http://${endpoint}`);
+  afterTest(() => session.destroy());
+  const countedBytes = () => metric(cluster, /^relevo_client_memory_bytes.*"calls"/);
+  const stream = session.request({
+    ':path': `/v1/${key}${'x'.repeat(10_000)}?wait=1m`,
+    'if-none-match': '"0"',
+  });
+  await untilWatches(cluster, 1);
+  expect(await countedBytes()).toBeGreaterThan(100_000);
+  stream.close(constants.NGHTTP2_CANCEL);
+  await untilWatches(cluster, 0);
+  expect(await countedBytes()).toBeLessThan(100_000);
 });

@@ -105,10 +105,11 @@ export class RequestReader {
     });
   }
 
-  /** Reads the whole body, and does not parse it. Its bytes stay counted until the call ends. */
+  /** Reads the whole body, and does not parse it. It counts twice, as bytes and in a message, until the call ends. */
   readBytes(deliver: (bytes: Uint8Array) => void): void {
     this.#collect(() => {
       if (this.#isStopped) return;
+      this.#memory.buffered(2 * this.#bodyText.length);
       this.#memory.markRunning();
       deliver(this.#bodyText.takeBytes());
     });

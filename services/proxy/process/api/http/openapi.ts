@@ -27,6 +27,8 @@ const parameter = (
 const IN_PATH = 'Any bytes, percent-encoded. It may have slashes, but no segment `.` or `..`.';
 const IN_QUERY = 'Any bytes, percent-encoded. `+` is a space.';
 
+const REVISION_TAG = '((W/)?"[0-9]{1,16}"|[0-9]{1,16})';
+
 const PARAMETERS = {
   keyInPath: parameter('path', 'key', name, IN_PATH, true),
   key: parameter('query', 'key', name, IN_QUERY, true),
@@ -76,6 +78,18 @@ const PARAMETERS = {
     'If-None-Match',
     text,
     'Tags, of which none may be current, or `*`.',
+  ),
+  ifMatchOfWrite: parameter(
+    'header',
+    'If-Match',
+    name,
+    'Writes only if the key has one of these tags, or with `*` any.',
+  ),
+  ifNoneMatchOfWrite: parameter(
+    'header',
+    'If-None-Match',
+    { type: 'string', pattern: `^(\\*|${REVISION_TAG}([ ,]+${REVISION_TAG})*)$` },
+    'Writes only if the key has none of these tags, or with `*` is missing.',
   ),
   requestId: parameter(
     'header',
@@ -141,17 +155,20 @@ interface Operation {
   readonly requestBody?: object;
 }
 
+const OF_READ = ['wait', 'ifMatch', 'ifNoneMatch'] as const;
+const OF_WRITE = ['rev', 'ifMatchOfWrite', 'ifNoneMatchOfWrite', 'requestId'] as const;
+
 const GET_KEY: Operation = {
   id: 'Key',
   summary: 'Reads a value, or waits for it to change.',
-  parameters: ['wait'],
+  parameters: OF_READ,
   answers: { 200: VALUE, 304: UNCHANGED },
   errors: [404],
 };
 const GET_PREFIX: Operation = {
   id: 'Prefix',
   summary: 'Reads the keys with a prefix, or waits for them to change.',
-  parameters: ['wait', 'limit', 'after'],
+  parameters: [...OF_READ, 'limit', 'after'],
   answers: { 200: KEYS, 304: UNCHANGED },
   errors: [],
 };
@@ -162,7 +179,7 @@ const KEY_OPERATIONS: Record<string, Operation> = {
   put: {
     id: 'Key',
     summary: 'Stores the body. Without `ttl`, the key does not expire.',
-    parameters: ['ttl', 'rev', 'requestId'],
+    parameters: ['ttl', ...OF_WRITE],
     requestBody: { content: { 'application/octet-stream': { schema: bytes } } },
     answers: {
       201: { ...WRITTEN, description: 'The key is new, as the request demands.' },
@@ -174,14 +191,14 @@ const KEY_OPERATIONS: Record<string, Operation> = {
     id: 'Key',
     summary:
       'Adds to a counter, which gets `ttl` only if it has none. Without `add`, renews the time to live.',
-    parameters: ['add', 'ttl', 'rev', 'requestId'],
+    parameters: ['add', 'ttl', ...OF_WRITE],
     answers: { 200: SUM, 204: WRITTEN },
     errors: [404, ...WRITE_ERRORS],
   },
   delete: {
     id: 'Key',
     summary: 'Deletes one key.',
-    parameters: ['return', 'rev', 'requestId'],
+    parameters: ['return', ...OF_WRITE],
     answers: { 200: VALUE, 204: { description: 'The key is deleted.' } },
     errors: [404, ...WRITE_ERRORS],
   },
@@ -207,7 +224,7 @@ function describePath(
     return {
       operationId: method + id + suffix,
       ...rest,
-      parameters: [named, ...parameters, 'ifMatch', 'ifNoneMatch'].map((each) => ({
+      parameters: [named, ...parameters].map((each) => ({
         $ref: `#/components/parameters/${each}`,
       })),
       responses: Object.fromEntries(responses),

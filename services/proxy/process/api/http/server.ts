@@ -8,6 +8,7 @@ import { NO_BYTES } from '#core/envelope/frames.js';
 import { RelevoError } from '#library/index.js';
 import type { ProxyConfig } from '#runtime/config/index.js';
 import type { RequestLimits } from '#runtime/rpc/limits/call-memory.js';
+import { peerOf, reserveFor } from '#runtime/rpc/limits/port-memory.js';
 import { cancelAtHalfClose } from '#runtime/telemetry/half-close.js';
 import { failResponse } from '#runtime/telemetry/index.js';
 import type { Endpoint } from '../dispatch.js';
@@ -40,6 +41,9 @@ export interface PlainHttpDependencies {
 
 /** A token may end again during a long poll. The limit only prevents an endless loop. */
 const LOGINS_PER_REQUEST_MAX = 4;
+/** The memory of the call itself covers the copies of a head up to this size. */
+const SHORT_HEAD_BYTES_MAX = 1024;
+const HEAD_COPIES = 10;
 
 export class PlainHttp {
   readonly #limits: RequestLimits;
@@ -87,12 +91,22 @@ export class PlainHttp {
     const call = new OpenCall(caller, Infinity, readMetadata(request, REQUEST_ID));
     response.on('close', () => call.end());
     cancelAtHalfClose(response);
+    this.#countLongHead(request, call);
 
     const readBody = hasBody ? () => this.#readBody(request, response, call) : null;
     if (password !== null && usesBrowserLogin(request, origins))
       return this.#answerAsUser(routed, call, password, readBody);
     const body = readBody === null ? NO_BYTES : await readBody();
     return routed.route.answer(this.#services, routed, call, body);
+  }
+
+  /** The port counts a head once. But its key, tags and password are decoded and copied, and a poll keeps them. */
+  #countLongHead({ url = '', rawHeaders, socket }: IncomingMessage, call: OpenCall): void {
+    const bytes = rawHeaders.reduce((sum, { length }) => sum + length, url.length);
+    if (bytes <= SHORT_HEAD_BYTES_MAX) return;
+    const memory = reserveFor(this.#limits.memory, peerOf(socket), 'calls', () => socket.destroy());
+    memory.resize(HEAD_COPIES * bytes);
+    call.addEventListener('abort', () => memory.release());
   }
 
   /** Logs in, and again if the kept token has ended. The cluster has then refused the request, so it is repeated. */

@@ -14,7 +14,7 @@ import { resetElectionTimer } from './election-timers.js';
 import { setVote, setLost, send } from './outbox.js';
 import { isInstalling, onSnapshotChunk } from './snapshot-transfer.js';
 import { becomeFollower } from './step-down.js';
-import { watchLeader } from './suspicion.js';
+import { clearSuspicion, watchLeader } from './suspicion.js';
 import type { LogIndex, LogPosition, Message, MessageOf, NodeId, Term } from './types.js';
 import { logIndex } from './types.js';
 import { describePosition } from './decision-text.js';
@@ -78,6 +78,22 @@ function refuseOldLeader(raft: RunningState, to: NodeId, request: LeaderRequest)
 }
 
 /** Accepts the leader: a candidate gives up, the election timer restarts, and a planned pre-vote is cancelled. */
+/**
+ * A slow transfer to or from `peer` has advanced. If that is the leader, it is alive, and its heartbeats only wait.
+ * One lost packet can start a pre-vote, so a pre-candidate returns to the leader of its term.
+ */
+export function onLeaderProgress(raft: RunningState, peer: NodeId): void {
+  const { role, leader, term, timers, detector } = raft;
+  const isLeader =
+    role === 'pre-candidate'
+      ? detector?.announcedTerm === term && detector.announcedBy === peer
+      : leader === peer && !timers.leaderLost;
+  if (!isLeader) return;
+  clearSuspicion(raft, peer);
+  followLeader(raft, peer, term);
+  watchLeader(raft, undefined);
+}
+
 function followLeader(raft: RunningState, leader: NodeId, term: Term): void {
   const { timers } = raft;
   if (raft.role !== 'follower') {

@@ -36,6 +36,8 @@ export interface LeaderDetector extends Detector {
    * detector cannot watch that leader.
    */
   announcedTerm: Term | null;
+  /** The leader of `announcedTerm`, or null if its process has ended. */
+  announcedBy: NodeId | null;
   /** The leader that was suspected last. */
   suspect: NodeId | null;
   /** The time until which a leader sends heartbeats more often, because it has just received a request. */
@@ -211,6 +213,7 @@ export function initialState(config: RaftConfig, start: RaftStart): RaftState {
             ...newDetector(config.heartbeatMs),
             timeouts: 0,
             announcedTerm: null,
+            announcedBy: null,
             suspect: null,
             busyUntil: 0,
           }

@@ -6,7 +6,7 @@ import { startElection, startPreVote, scheduleEarlyPreVote } from './candidate.j
 import { tickEarlyPreVote, onPreVoteReply, countDurableOwnVote, onVoteReply } from './candidate.js';
 import { explain, type RunningState } from './running-state.js';
 import { resetElectionTimer, firstHintDue } from './election-timers.js';
-import { acknowledgeDurable, onLeaderRequest } from './follower.js';
+import { acknowledgeDurable, onLeaderProgress, onLeaderRequest } from './follower.js';
 import { captureBefore, checkStep } from './invariants.js';
 import {
   leaveIfRemoved,
@@ -37,7 +37,6 @@ import {
   speedUpHeartbeats,
   ignoreBurst,
   checkLeader,
-  watchLeader,
 } from './suspicion.js';
 import { beginTransfer } from './leadership-transfer.js';
 import type { Effect, LogPosition, Message, NodeId, RaftEvent, Term, Vote } from './types.js';
@@ -123,7 +122,7 @@ function dispatch(raft: RunningState, event: RaftEvent): void {
       break;
     case 'receiving':
       if (raft.leadership !== null) onFollowerProgress(raft, raft.leadership, event.peer);
-      else if (event.peer === raft.leader && isWatching(raft)) watchLeader(raft, undefined);
+      else onLeaderProgress(raft, event.peer);
       break;
     case 'snapshot-saved':
       onSnapshotSaved(raft, event.snapshot, event.keepAfter);

@@ -47,6 +47,35 @@ describe('a follower', () => {
     expect(node.raft.role).toBe(role);
   });
 
+  test('waits for a long message with fixed timers too', () => {
+    const node = new Solo();
+    node.heartbeat(2, 1);
+    for (let ms = 0; ms < 10_000; ms += 100) {
+      node.wait(100);
+      node.step({ type: 'receiving', peer: nodeId(2) });
+      expect(node.raft.role).toBe('follower');
+    }
+  });
+
+  test('ends its pre-vote if the long message of its leader goes on', () => {
+    const node = heartbeat(new Solo(ADAPTIVE));
+    node.wait(140);
+    node.step({ type: 'receiving', peer: nodeId(3) });
+    expect(node.raft.role).toBe('pre-candidate');
+    node.step({ type: 'receiving', peer: nodeId(2) });
+    expect([node.raft.role, node.raft.leader]).toEqual(['follower', 2]);
+    node.wait(1_000);
+    expect(node.raft.role).toBe('pre-candidate');
+  });
+
+  test.each([0, 140])('ignores the last bytes of a leader that has died, %i ms later', (ms) => {
+    const node = heartbeat(new Solo(ADAPTIVE));
+    node.step({ type: 'connection-lost', peer: nodeId(2) });
+    node.wait(ms);
+    node.step({ type: 'receiving', peer: nodeId(2) });
+    expect(askForPreVote(node)).toBe(true);
+  });
+
   test('votes for a voter that has won its pre-vote, although the leader is back', () => {
     const node = heartbeat(new Solo(ADAPTIVE));
     node.from(3, { type: 'vote-request', term: term(2), last: at(0, 0), transfer: false });

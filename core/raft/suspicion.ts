@@ -36,7 +36,10 @@ export function watchLeader(raft: RunningState, timing: HeartbeatTiming | undefi
   const { detector, now, config } = raft;
   if (detector === null) return;
   detector.timeouts = 0;
-  if (timing !== undefined) detector.announcedTerm = raft.term;
+  if (timing !== undefined) {
+    detector.announcedTerm = raft.term;
+    detector.announcedBy = raft.leader;
+  }
   if (detector.announcedTerm !== raft.term) return;
   detection.recordMessage(detector, timing?.intervalMs ?? null, now, config.detectorRules);
   if (timing !== undefined)
@@ -77,6 +80,7 @@ export function forgetPeer({ detector, leader }: RunningState, peer: NodeId): vo
   if (detector === null) return;
   if (leader === peer) detection.stopWatching(detector);
   if (detector.suspect === peer) detection.forget(detector);
+  if (detector.announcedBy === peer) detector.announcedBy = null;
 }
 
 /** Measures how late the leader's own heartbeat is. That time does not count against its followers. */

@@ -185,7 +185,11 @@ export class NodeHealth {
     const { timeoutMs = 0, roundTripMs = 0 } = this.#raft.detection ?? {};
     const cutoff = now - Math.max(this.#silenceMs, timeoutMs + roundTripMs);
     this.contact.check(this.#raft.lastIndex, cutoff, now);
-    this.#hasLostQuorum = this.contact.leader === this.#self && !this.#hasQuorumSince(cutoff);
+    // The signs of a slow transfer come less often than replies.
+    this.#hasLostQuorum =
+      this.contact.leader === this.#self &&
+      !this.#hasQuorumSince(cutoff) &&
+      !this.#raft.hasSlowTransfer;
     this.#checkAt = now + STATE_INTERVAL_MS;
     // An idle leader then wakes once, for its heartbeat and for this check.
     const heartbeatAt = this.#raft.idleHeartbeatAt;

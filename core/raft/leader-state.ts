@@ -111,8 +111,8 @@ export interface Progress {
   lastContactAt: number;
   /** For how long the leader itself was paused since `lastContactAt`. Only adaptive timers measure this. */
   excusedMs: number;
-  /** True if a slow transfer to or from the follower has advanced since the follower's last message. */
-  isTransferring: boolean;
+  /** When a slow transfer to or from the follower last advanced, or null. */
+  transferAt: number | null;
   /** The round trip of a heartbeat. It is 0 until it is measured, which only adaptive timers do. */
   roundTripMs: number;
   /** True if the follower's process is known to have ended, and no message has arrived since then. */
@@ -139,7 +139,7 @@ export function newProgress(node: NodeId, lastIndex: LogIndex, now: number): Pro
     movedAt: now,
     lastContactAt: now,
     excusedMs: 0,
-    isTransferring: false,
+    transferAt: null,
     roundTripMs: 0,
     gone: false,
     ready: false,
@@ -174,19 +174,6 @@ export function becomeSnapshot(progress: Progress, snapshot: SnapshotMeta, now: 
   progress.inflight = [];
   progress.probedAt = null;
   progress.sending = { snapshot, offset: 0, chunks: [], window: 1, movedAt: now, resent: 0 };
-}
-
-/**
- * Restarts the timeouts of all that is in flight, at the first message after a slow transfer. Otherwise:
- * 1. A batch takes 10 s on the line, and the heartbeats wait behind it.
- * 2. The follower answers these heartbeats at once, but the batch only when its disk has it.
- * 3. The leader takes the batch for lost, and sends it again, and all later ones too.
- */
-export function endSlowTransfer(progress: Progress, now: number): void {
-  progress.isTransferring = false;
-  progress.movedAt = now;
-  if (progress.probedAt !== null) progress.probedAt = now;
-  if (progress.sending !== null) progress.sending.movedAt = now;
 }
 
 /**

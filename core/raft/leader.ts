@@ -7,7 +7,7 @@ import { sendCommit, sendHeartbeat } from './heartbeat.js';
 import { explain, type RunningState } from './running-state.js';
 import { timeoutFactor } from './election-timers.js';
 import type { Leadership, Progress } from './leader-state.js';
-import { newLeadership, endSlowTransfer, findProgress, becomeProbe } from './leader-state.js';
+import { newLeadership, findProgress, becomeProbe } from './leader-state.js';
 import { isVoter, isMember } from './membership.js';
 import { send, dropVoteRequests } from './outbox.js';
 import { appendBodies, syncPeers } from './proposal.js';
@@ -167,7 +167,7 @@ export function onFollowerProgress(raft: RunningState, leadership: Leadership, n
   if (peer === null) return;
   peer.lastContactAt = raft.now;
   peer.excusedMs = 0;
-  peer.isTransferring = true;
+  peer.transferAt = raft.now;
 }
 
 /** Handles any reply of this term, and the ReadIndex request of a follower. */
@@ -182,7 +182,6 @@ export function onFollowerMessage(
   peer.lastContactAt = raft.now;
   peer.excusedMs = 0;
   peer.gone = false;
-  if (peer.isTransferring) endSlowTransfer(peer, raft.now);
   switch (message.type) {
     case 'append-reply':
       if (message.success && !checkMatchIndex(raft, peer, message.matchIndex)) return;
@@ -193,7 +192,7 @@ export function onFollowerMessage(
       if (message.sentAtUs !== undefined) measureRoundTrip(raft, peer, message.sentAtUs);
       peer.ready = message.unready !== true;
       confirmRound(raft, from, message.round);
-      onHeartbeatMatch(raft, peer, message.matchIndex);
+      onHeartbeatMatch(raft, peer, message);
       break;
     case 'read-index-request':
       onLeaderRead(raft, { from, id: message.id });

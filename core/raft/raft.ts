@@ -47,6 +47,7 @@ import type {
   Role,
   Term,
 } from './types.js';
+import { isTransferring } from './replication.js';
 import { check, checkEqual, sumOf } from '../invariants/checks.js';
 
 /** What a leader knows about another member. The status of a node shows it. */
@@ -252,11 +253,8 @@ export class Raft {
 
   /** Whether this node leads, and a slow transfer to or from a follower is advancing. Commits may wait for it. */
   get hasSlowTransfer(): boolean {
-    const { leadership, now, config } = this.state;
-    const cutoff = now - config.electionTimeoutMsMax;
-    return (leadership?.peers ?? []).some(
-      ({ isTransferring, lastContactAt }) => isTransferring && lastContactAt > cutoff,
-    );
+    const { state } = this;
+    return state.leadership?.peers.some((peer) => isTransferring(state, peer)) ?? false;
   }
 
   /** Lists the timers that are running, for the dashboard. */

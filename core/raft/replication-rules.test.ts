@@ -1,5 +1,14 @@
 import { logIndex, nodeId, term } from './index.js';
-import { at, command, entriesOf, leaderOfThree, members, Solo, startWith } from './testing/solo.js';
+import {
+  at,
+  command,
+  configOf,
+  entriesOf,
+  leaderOfThree,
+  members,
+  Solo,
+  startWith,
+} from './testing/solo.js';
 import { toEnglish } from '../events/phrase.js';
 
 describe('rule 21: stale and duplicated replies', () => {
@@ -178,12 +187,25 @@ describe('replication in flight', () => {
       node.step({ type: 'receiving', peer: nodeId(2) });
     }
     expect([node.raft.role, node.raft.hasSlowTransfer]).toEqual(['leader', true]);
-    node.replyHeartbeat(2, 0, Number(isReplicating));
-    expect([node.sent('append-request'), node.raft.hasSlowTransfer]).toEqual([[], false]);
-    // Now the line is free, so the missing answer shows a loss.
+    let waitedMs = 0;
+    do {
+      waitedMs += 100;
+      node.wait(100);
+      node.replyHeartbeat(2, 0, Number(isReplicating));
+    } while (node.sent('append-request', 2).length === 0 && waitedMs < 10_000);
+    // The follower's disk has had its time, so the missing answer shows a loss.
+    expect([waitedMs, node.raft.hasSlowTransfer]).toEqual([configOf().electionTimeoutMsMax, false]);
+  });
+
+  test('the late reply to a heartbeat from before a batch shows no loss', () => {
+    const node = leaderOfThree();
+    node.acknowledge(2, 1);
+    node.wait(10);
+    node.propose('"a":1');
     node.wait(250);
-    node.replyHeartbeat(2, 0, Number(isReplicating));
-    expect(node.sent('append-request', 2)).toHaveLength(1);
+    const reply = { term: node.raft.term, round: 0, matchIndex: logIndex(1), sentAtUs: 1 };
+    node.from(2, { type: 'heartbeat-reply', ...reply });
+    expect(node.sent('append-request')).toEqual([]);
   });
 
   test('a follower that was started again learns the commit index though nothing is written', () => {

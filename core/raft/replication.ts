@@ -15,7 +15,7 @@ import { send } from './outbox.js';
 import { quorumValue } from './quorum.js';
 import { releaseReads } from './read-index.js';
 import { resendChunk, sendSnapshot } from './snapshot-transfer.js';
-import { marginMs } from './suspicion.js';
+import { marginMs, wasSentBefore } from './suspicion.js';
 import { sendTimeoutNowIfCaughtUp } from './leadership-transfer.js';
 import { logIndex, type Entry, type LogIndex, type MessageOf } from './types.js';
 import { describePosition } from './decision-text.js';
@@ -152,12 +152,29 @@ export function onAcknowledged(
   if (hasAdvanced) sendTimeoutNowIfCaughtUp(raft, peer);
 }
 
-/** Handles a heartbeat reply. The follower is reachable, so an overdue probe, batch or chunk is sent again. */
-export function onHeartbeatMatch(raft: RunningState, peer: Progress, matchIndex: LogIndex): void {
+/** Whether a slow transfer to or from the follower is advancing, or has just ended. */
+export function isTransferring({ now, config }: RunningState, { transferAt }: Progress): boolean {
+  return transferAt !== null && now - transferAt < config.electionTimeoutMsMax;
+}
+
+/**
+ * Handles a heartbeat reply. The follower is reachable, so an overdue probe, batch or chunk is sent again. But a
+ * heartbeat that was sent before it shows no loss, and neither does one just after a slow transfer:
+ * 1. A batch takes 10 s on the line, and the heartbeats wait behind it.
+ * 2. The follower answers these heartbeats at once, but the batch only when its disk has it.
+ * 3. The leader would take the batch for lost, and send it again, and all later ones too.
+ */
+export function onHeartbeatMatch(
+  raft: RunningState,
+  peer: Progress,
+  { matchIndex, sentAtUs }: MessageOf<'heartbeat-reply'>,
+): void {
   const { heartbeatMs } = raft.config;
   // The failure detector's margin lengthens the timeouts below, because a reply may only be late.
   const nowMinusMargin = raft.now - marginMs(raft);
   if (matchIndex > peer.matchIndex) onAcknowledged(raft, peer, matchIndex, false);
+  const waitingSince = peer.sending?.movedAt ?? peer.probedAt ?? peer.movedAt;
+  if (wasSentBefore(sentAtUs, waitingSince) || isTransferring(raft, peer)) return;
   if (peer.state === 'snapshot') {
     resendChunk(raft, peer);
   } else if (peer.state === 'probe') {

@@ -128,6 +128,11 @@ export function speedUpHeartbeats({ detector, config, now }: RunningState): void
   if (detector !== null) detector.busyUntil = now + config.heartbeatMs / 2;
 }
 
+/** Whether the heartbeat whose reply has returned `sentAtUs` is older than `ms`. With fixed timers, that is unknown. */
+export function wasSentBefore(sentAtUs: number | undefined, ms: number): boolean {
+  return sentAtUs !== undefined && sentAtUs < Math.floor(ms * US_PER_MS);
+}
+
 /** Updates the round trip to a follower. `sentAtUs` is the time of the heartbeat, which the reply has returned. */
 export function measureRoundTrip({ now }: RunningState, peer: Progress, sentAtUs: number): void {
   const measuredMs = now - sentAtUs / US_PER_MS;

@@ -51,8 +51,8 @@ const LAYERS = {
   'services/archiver': [`${BASE}|services/backup|library`, 'The command starts the archiver.'],
   'services/backup': [`${BASE}|library`, 'Both the command and the archiver make backups.'],
   library: [
-    `${BASICS}|${API}|runtime/(folders|rpc|text|timers|tls)`,
-    'The library is embedded in other programs: it brings the protocol and nothing else.',
+    `${BASICS}|${API}|runtime/(config|folders|rpc|text|timers|tls)`,
+    'The library is embedded in other programs: it brings only the protocol and its configuration.',
   ],
 
   simulator: [`core|library|services|${MESSAGES}`, 'Real I/O would make a seed irreproducible.'],

@@ -6,7 +6,7 @@ export class ClientLocks {
   readonly waits = new Set<AbortController>();
   /** One for each `work` that `runAsOwner` runs under a lock. */
   readonly runningWork = new Set<Promise<unknown>>();
-  /** One for each waiter and owner, from its creation until its end. It stops that one, and returns its revocation. */
+  /** One for each waiter, owner and registration, until its end. It stops that one, and returns its revocation. */
   readonly candidates = new Set<() => () => Promise<unknown>>();
   /** @internal */
   readonly calls: Calls;

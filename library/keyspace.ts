@@ -14,6 +14,9 @@ import { Mirror } from './mirror.js';
 import type { Ownership } from './candidate.js';
 import type { ClientLocks } from './client-locks.js';
 import { tryAcquire, acquire, runAsOwner, type HeldLock, type LockOptions } from './ownership.js';
+import { Registration, type RegisterOptions } from './registration.js';
+import type { SettingsSchema } from './settings/schema.js';
+import { Settings, type SettingsOptions } from './settings/settings.js';
 import { describeKey } from './utf8.js';
 import { KEYSPACE_SIGNATURES } from './signatures.js';
 import type {
@@ -220,6 +223,54 @@ export abstract class Keyspace {
   async mirror(this: Keys & Keyspace, prefix: Data, options: CallOptions = {}): Promise<Mirror> {
     const keys = prefix.length === 0 ? this : this.namespace(prefix);
     return Mirror.open(keys, this.updates.clientClosing, options);
+  }
+
+  /**
+   * Reads the keys below the prefixes as one nested object, checks it with a schema, and follows the changes. A later
+   * prefix wins. Keys with a lease or a time to live are left out. The schema gets a stored JSON list as a list, and
+   * any other value as text. `timeoutMs` applies to the first reads. `signal` also stops the following later.
+   *
+   * @throws A {@link SettingsError} for a wrong value, or for a prefix without keys that is not in the option
+   * `optional`. A `TypeError` unless each prefix is empty, or ends with a slash.
+   * @example
+   * ```ts
+   * // Such as zod's z.object({ db: z.object({ port: z.coerce.number().positive() }) })
+   * declare const schema: import('relevo').SettingsSchema<{ db: { port: number } }>;
+   *
+   * const settings = await relevo.settings(['base/', 'staging/'], schema);
+   * console.log(settings.value.db.port);
+   * settings.on('invalid', (error) => console.error(error.message));
+   * ```
+   */
+  async settings<Output>(
+    this: Keys & Keyspace,
+    prefixes: string | readonly string[],
+    schema: SettingsSchema<Output>,
+    options: SettingsOptions = {},
+  ): Promise<Settings<Output>> {
+    return Settings.open(this, [prefixes].flat(), schema, this.updates.clientClosing, options);
+  }
+
+  /**
+   * Announces a service: the key exists while this program runs, and comes back after an outage. With the option
+   * `check`, it exists only while the service is healthy. Resolves when the key is written, or the first check has
+   * failed. Only until then can an error reject the call. `signal` also ends the registration later.
+   *
+   * @throws The errors of {@link Relevo.put | put}.
+   * @example
+   * ```ts
+   * const registration = await relevo.register('services/mail/1', '10.0.0.7:25');
+   * // Before the service stops:
+   * await registration.stop();
+   * ```
+   */
+  async register(
+    this: Keys & Keyspace,
+    key: Data,
+    value: Value,
+    options: RegisterOptions = {},
+  ): Promise<Registration> {
+    return Registration.open(this, key, value, options);
   }
 
   /**

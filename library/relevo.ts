@@ -9,6 +9,7 @@ import { AuthCalls, type Auth } from './auth.js';
 import { asOneCall, callAndConvert, callMethod, callWithPairs } from './call-method.js';
 import { Calls, type FallbackOptions, type MessageReader } from './calls.js';
 import { ClusterCalls } from './cluster.js';
+import { loadProcessConfig, toClientOptions } from './configuration.js';
 import { checkArguments } from './argument-checks.js';
 import { SESSION_DEFAULTS } from './session/session-types.js';
 import { timeoutUntil } from './durations.js';
@@ -202,6 +203,29 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     parseEndpoints(endpoints);
     const { signal, ...clientOptions } = options;
     return new Relevo(endpoints, clientOptions).#connect(signal);
+  }
+
+  /**
+   * Like `new Relevo`, with the endpoints, certificates, login and timeout that the command `relevo` would use. They
+   * come from [its variables](../docs/settings.md), such as `RELEVO_ENDPOINTS`, `TLS_DIR` and `RELEVO_USER`,
+   * from `.env`, or from the cluster that runs in the working directory. `options` win over them.
+   *
+   * @throws An `Error` with the name `ConfigError` that names each wrong variable. `connection-lost` if no endpoints
+   * are set, and the cluster of the working directory is stopped. It can also fail like the constructor.
+   * @example
+   * ```ts
+   * import { Relevo } from 'relevo';
+   *
+   * export const relevo = Relevo.fromEnv({ name: 'shop' });
+   * ```
+   */
+  static fromEnv(options: ClientOptions = {}): Relevo {
+    const config = loadProcessConfig();
+    const given = Object.entries(options).filter(([, value]) => value !== undefined);
+    return new Relevo(config.endpoints, {
+      ...toClientOptions(config),
+      ...Object.fromEntries(given),
+    });
   }
 
   /**

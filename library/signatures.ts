@@ -253,6 +253,12 @@ const FOLDER: Check = (value) =>
     ? null
     : " has to end with a slash, as in 'staging/'; for another separator, use namespace('staging:').mirror('')");
 
+const TEXT_FOLDER: Check = (value) => TEXT(value) ?? FOLDER(value);
+const PREFIXES: Check = (value) => {
+  if (!Array.isArray(value)) return TEXT_FOLDER(value);
+  return value.length === 0 ? ' is an empty list' : listOf(TEXT_FOLDER)(value);
+};
+
 export const KEYSPACE_SIGNATURES = {
   cas: {
     key: DATA,
@@ -274,6 +280,20 @@ export const KEYSPACE_SIGNATURES = {
   },
   timeToLive: { key: DATA, options: options<Api.CallOptions>(CALL_FIELDS) },
   mirror: { prefix: FOLDER, options: options<Api.CallOptions>(CALL_FIELDS) },
+  settings: {
+    prefixes: PREFIXES,
+    schema: is("a Standard Schema, such as zod's", (value) => '~standard' in Object(value)),
+    options: options({ ...CALL_FIELDS, optional: optional(listOf(TEXT)) }),
+  },
+  register: {
+    key: DATA,
+    value: VALUE,
+    options: options({
+      ...CALL_FIELDS,
+      ttl: optional(LOCK_TTL),
+      check: optional(is('a function', (value) => typeof value === 'function')),
+    }),
+  },
   lock: { name: ANY, workOrOptions: WORK_OR_OPTIONS, options: LOCK_OPTIONS },
   tryLock: { name: ANY, workOrOptions: WORK_OR_OPTIONS, options: LOCK_OPTIONS },
 };

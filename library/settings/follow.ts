@@ -33,10 +33,10 @@ export function followSettings(
       const snapshot = await readSnapshot(keys, sources, { signal });
       const isNew = last === null || !haveSameSettings(last, snapshot);
       last = snapshot;
-      revision = snapshot.revision;
       if (isNew) await listener.onSnapshot(snapshot);
       onRead();
-      await sleepUnlessAborted(READ_PAUSE_MS, signal);
+      if (revision >= 0) await sleepUnlessAborted(READ_PAUSE_MS, signal);
+      revision = snapshot.revision;
     }
   }
 

@@ -87,3 +87,7 @@ export function mergeLayers(layers: readonly Layer[]): Layer {
   const sorted = Array.from(merged, (entry) => ({ entry, bytes: Buffer.from(entry[0]) }));
   return new Map(sorted.sort((a, b) => a.bytes.compare(b.bytes)).map(({ entry }) => entry));
 }
+
+export function haveSameValues(a: Layer, b: Layer): boolean {
+  return a.size === b.size && [...a].every(([name, { value }]) => b.get(name)?.value === value);
+}

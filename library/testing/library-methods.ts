@@ -25,6 +25,7 @@ const SAMPLES: readonly unknown[] = [
   { prefix: 'a' },
   [{ revision: 1 }],
   new Date(0),
+  { '~standard': { validate: (value: unknown) => ({ value }) } },
   () => 'b',
   { success: [{ kind: 'put', key: 'a', value: 'b' }] },
 ];

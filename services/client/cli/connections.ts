@@ -2,6 +2,7 @@
  * Caches connections, so that all commands typed at the interactive prompt share one session. A connection is opened on
  * first use. A command with other endpoints or another user gets a separate connection.
  */
+import { toClientOptions } from '#library/configuration.js';
 import type { ConnectOptions, RelevoClient } from '#library/index.js';
 import { ClusterStatus } from './cluster/cluster-status.js';
 import { StatusUnavailable } from './cluster/status-client.js';
@@ -26,23 +27,18 @@ export class Connections {
 
   /** Returns the library's client for these settings. `signal` cancels the attempt to connect. */
   client(settings: Settings, signal: AbortSignal): Promise<RelevoClient> {
-    const { endpoints, clusterId, unreachableReason, timeoutMs, tls, plaintext, user } = settings;
+    const { endpoints, unreachableReason, user } = settings;
     if (unreachableReason !== null) return Promise.reject(new StatusUnavailable(unreachableReason));
     const key = JSON.stringify([cacheKey(settings), user]);
     const cached = this.#clients.get(key);
     if (cached !== undefined) return cached;
     const { nodes, identity } = this.status(settings);
     const options: ConnectOptions = {
-      proxyOnly: settings.proxyOnly,
+      ...toClientOptions(settings),
       nodes,
       ...(identity !== null && { nodesOf: identity }),
       name: CLIENT_NAME,
-      timeoutMs,
       signal,
-      plaintext: plaintext === 'all',
-      ...(tls !== null && { tls: tls.files }),
-      ...(clusterId !== null && { clusterId }),
-      ...(user !== null && { user }),
     };
     const client = this.#cli.connect(endpoints, options);
     this.#clients.set(key, client);
@@ -99,6 +95,8 @@ export class Connections {
   async close(): Promise<void> {
     for (const status of this.#statusClients.values()) status.close();
     const clients = [...this.#clients.values()];
+    this.#statusClients.clear();
+    this.#clients.clear();
     await Promise.allSettled(clients.map(async (client) => (await client).close(CLOSE_TIMEOUT_MS)));
   }
 }

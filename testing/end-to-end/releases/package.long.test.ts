@@ -452,9 +452,9 @@ describe('the package', () => {
     const code = installed(`lib/api/${name}`);
     expect(code).not.toMatch(/(from |\brequire\(|import\()"\./);
     // esbuild names each source in a comment.
-    expect(code).toMatch(/^\/\/ services\/client\/library\/relevo\.ts$/m);
+    expect(code).toMatch(/^\/\/ library\/relevo\.ts$/m);
     const server =
-      /^\/\/ (core\/(raft|kv|storage)|services\/(?!client\/(session|library|package))|runtime\/(config|rpc\/server)|tools|dashboard).*/gm;
+      /^\/\/ (core\/(raft|kv|storage)|services|runtime\/(config\/(node|proxy)\.ts|rpc\/server)|tools\/(?!package\/module-url)|dashboard).*/gm;
     expect(code.match(server)).toBeNull();
   });
 

@@ -24,7 +24,7 @@ export interface Command<Args = unknown[], Options = object> {
   readonly failsFast?: true | ((options: Readonly<Record<string, unknown>>) => boolean);
   /** If true, the command advises `--consistency stale` when only such reads work. Old data is better than none. */
   readonly savesData?: true;
-  /** If true, `usage` is one list of arguments. `run` gets two lists: the words before `--`, and those after it. */
+  /** If true, `run` gets two lists as its arguments: the words before `--`, and those after it. */
   readonly takesProgram?: true;
   /** Adds the options and the help text of this command to its parser. */
   options?(parser: Parser): void;

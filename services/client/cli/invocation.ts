@@ -126,6 +126,11 @@ export class Invocation implements Source {
     return client;
   }
 
+  /** Closes the connections, for a command that runs on without them. */
+  disconnect(): Promise<void> {
+    return this.#connections.close();
+  }
+
   /** Reads the state of every node, as the answering proxy or node knows it. The timeout applies to each endpoint. */
   async status(timeoutMs = this.settings.timeoutMs): Promise<ClusterReport> {
     const report = await this.#reportAttempt(this.#callAdmin((admin) => admin.read(timeoutMs)));

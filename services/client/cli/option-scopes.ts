@@ -20,10 +20,10 @@ export const OPTION_SCOPES: readonly { flag: string; owner?: string; usedBy: str
   {
     flag: '--key64',
     usedBy:
-      'get, set, cas, del, incr, expire, ls, history, undo, export, import, watch, role permit, role forbid',
+      'get, set, cas, del, incr, expire, ls, history, undo, export, import, watch, run, register, role permit, role forbid',
   },
   { flag: '--via', usedBy: 'set, get, del, ls, cas, probe, cluster' },
-  { flag: '--value64', usedBy: 'set, cas, elect' },
+  { flag: '--value64', usedBy: 'set, cas, elect, register' },
   { flag: '--archive-interval', owner: 'archive', usedBy: 'archive run' },
   { flag: '--archive-days', owner: 'archive', usedBy: 'archive run' },
   { flag: '--id', owner: 'lease', usedBy: 'lease grant' },

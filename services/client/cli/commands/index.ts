@@ -42,8 +42,10 @@ import {
 } from './processes.js';
 import { readOnly } from './read-only.js';
 import { recover } from './recover.js';
+import { register } from './register.js';
 import { restore } from './restore.js';
 import { rolling } from './rolling.js';
+import { run } from './run.js';
 import { set } from './set.js';
 import { clear, sleep } from './sleep.js';
 import { transfer } from './transfer.js';
@@ -79,6 +81,8 @@ export const GROUPS: readonly CommandGroup[] = [
       [lease, 'grant 30', 'manage leases, which delete keys after a time'],
       [lock, 'backup', 'wait for a lock, and hold it'],
       [elect, 'scheduler me', 'take part in an election among clients'],
+      [run, 'app/ -- env', 'start a program with keys as its variables'],
+      [register, 'k v -- CMD', 'keep a key while a program runs'],
     ],
   },
   {

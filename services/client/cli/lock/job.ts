@@ -3,15 +3,19 @@
  * lock. So this class tracks the job's processes in the process table, waits until all have ended, and terminates them
  * if the lock is lost.
  */
-import { spawn, spawnSync } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { constants } from 'node:os';
 import process from 'node:process';
 import { isatty } from 'node:tty';
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { UsageError } from '../exit-code.js';
-import { hasVariable, listProcesses, type ProcessRow } from './process-table.js';
+import {
+  endTreeOnWindows,
+  exitCodeForSignal,
+  ProcessTree,
+  sendSignal,
+  withoutChildren,
+} from './process-tree.js';
 
 /**
  * The fatal signals that Node can catch safely. SIGINT arrives through `JobOptions.interrupted`,
@@ -29,8 +33,6 @@ const WINDOWS_ADVICE =
 const POLL_MS = 500;
 /** How long a job may clean up after its lock is lost. The job of the next holder may already be running. */
 const LOST_GRACE_MS = 1_000;
-/** As in a shell, a program that a signal has ended gets this exit code plus the number of the signal. */
-const SIGNAL_EXIT_BASE = 128;
 
 export interface JobOptions {
   /** These variables are added to the environment of the program. */
@@ -50,18 +52,7 @@ export class Job {
    * session, because the job would lose that terminal.
    */
   readonly #hasOwnSession = !isatty(0) && process.platform !== 'win32';
-  /** The name of a variable that the job's processes inherit, also those that leave their parent and their session. */
-  readonly #markerVariable = `RELEVO_JOB_${randomBytes(8).toString('hex')}`;
-  /** The processes that existed before the job. An id is a pid with a start time, so it is never reused. */
-  readonly #earlierProcesses = new Set(listProcesses().map(({ id }) => id));
-  /** The ids of the processes that got SIGTERM. A second SIGTERM could interrupt their cleanup. */
-  readonly #sentSigterm = new Set<string>();
-  #processes: readonly ProcessRow[] = [];
-  /**
-   * The pid of the program, which is also the id of its POSIX session. The pid is cleared when the program and that
-   * session have ended, because pids are reused.
-   */
-  #programPid: number | undefined;
+  readonly #tree = new ProcessTree();
   /** The exit code of the program, or null while it runs. */
   #exitCode: number | null = null;
   #isTerminating = false;
@@ -87,7 +78,7 @@ export class Job {
       const pid = await this.#start(program, args);
       const updateWatchdog = (pids: readonly number[]): void => {
         // For `kill`, a negative pid means the whole process group.
-        const group = this.#programPid === undefined ? [] : [-pid];
+        const group = this.#tree.programPid === undefined ? [] : [-pid];
         watchdog.stdin.write(`${[...group, ...pids].join(' ')}\n`);
       };
       updateWatchdog([pid]);
@@ -101,12 +92,13 @@ export class Job {
   }
 
   async #start(program: string, args: readonly string[]): Promise<number> {
-    const env = { ...process.env, ...this.#options.variables, [this.#markerVariable]: '1' };
+    const env = { ...process.env, ...this.#options.variables, [this.#tree.markerVariable]: '1' };
     try {
       const child = spawn(program, args, { stdio: 'inherit', env, detached: this.#hasOwnSession });
-      this.#programPid = child.pid;
+      this.#tree.onStarted(child.pid);
       child.once('exit', (code, signal: NodeJS.Signals) => {
-        this.#exitCode = code ?? SIGNAL_EXIT_BASE + constants.signals[signal];
+        this.#exitCode = code ?? exitCodeForSignal(signal);
+        this.#tree.onExited();
         this.#sleepAbort.abort();
       });
       await once(child, 'spawn');
@@ -150,27 +142,25 @@ export class Job {
     if (this.#isTerminating) return;
     this.#isTerminating = true;
     // The program has succeeded, but the processes that it left behind will not finish their work.
-    if (this.#exitCode === 0) this.#exitCode = SIGNAL_EXIT_BASE + constants.signals.SIGTERM;
-    if (process.platform === 'win32' && this.#programPid !== undefined)
-      endTreeOnWindows(this.#programPid);
-    else if (!isFromTerminal) this.#sendSigtermOnce(this.#refreshProcesses());
+    if (this.#exitCode === 0) this.#exitCode = exitCodeForSignal('SIGTERM');
+    if (process.platform === 'win32' && this.#tree.programPid !== undefined)
+      endTreeOnWindows(this.#tree.programPid);
+    else if (!isFromTerminal) this.#tree.sendSigtermOnce(this.#tree.scan());
     this.#sleepAbort.abort();
   }
 
   async #waitForExit(updateWatchdog: (pids: readonly number[]) => void): Promise<number> {
     let hasPrintedNote = false;
     for (;;) {
-      // One scan can miss a process that starts another process and then ends.
-      if (this.#refreshProcesses().length === 0) this.#refreshProcesses();
-      const pids = this.#processes.map(({ pid }) => pid);
+      const rows = this.#tree.scan();
+      const pids = rows.map(({ pid }) => pid);
       if (this.#exitCode !== null && pids.length === 0) return this.#exitCode;
       updateWatchdog(pids);
       if (performance.now() >= this.#killAt) sendSignal(pids, 'SIGKILL');
       // Ctrl+Z may have stopped the job's processes, and a stopped process cannot handle SIGTERM.
       if (this.#wasSuspended || this.#isTerminating) sendSignal(pids, 'SIGCONT');
       if (this.#isTerminating) {
-        // A process with a parent in the job gets no SIGTERM here, because it may be doing that parent's cleanup.
-        this.#sendSigtermOnce(this.#processes.filter(({ parent }) => !pids.includes(parent)));
+        this.#tree.sendSigtermOnce(withoutChildren(rows));
       } else if (this.#exitCode !== null && !hasPrintedNote) {
         hasPrintedNote = true;
         this.#options.note(
@@ -179,47 +169,6 @@ export class Job {
       }
       this.#sleepAbort = new AbortController();
       await sleepUnlessAborted(POLL_MS, this.#sleepAbort.signal);
-    }
-  }
-
-  #sendSigtermOnce(rows: readonly ProcessRow[]): void {
-    for (const { id, pid } of rows) {
-      if (!this.#sentSigterm.has(id)) sendSignal([pid], 'SIGTERM');
-      this.#sentSigterm.add(id);
-    }
-  }
-
-  /** Scans the process table, and stores and returns the processes of the job. */
-  #refreshProcesses(): readonly ProcessRow[] {
-    const known = new Set(this.#processes.map(({ id }) => id));
-    const rows = listProcesses().filter(({ id }) => !this.#earlierProcesses.has(id));
-    const belongsToProgram = ({ pid, group }: ProcessRow): boolean =>
-      pid === this.#programPid || group === this.#programPid;
-    if (this.#exitCode !== null && !rows.some(belongsToProgram)) this.#programPid = undefined;
-    const isMember = (row: ProcessRow): boolean =>
-      known.has(row.id) || belongsToProgram(row) || hasVariable(row.pid, this.#markerVariable);
-    const members = new Set(rows.filter(isMember));
-    // This loop also visits the members that it adds.
-    for (const { pid } of members) {
-      for (const row of rows) if (row.parent === pid) members.add(row);
-    }
-    this.#processes = [...members];
-    return this.#processes;
-  }
-}
-
-/** A signal would end only the program. If that is `cmd /c`, the real job would then run on without the lock. */
-function endTreeOnWindows(pid: number): void {
-  const { status } = spawnSync('taskkill', ['/F', '/T', '/PID', String(pid)], { stdio: 'ignore' });
-  if (status !== 0) sendSignal([pid], 'SIGTERM');
-}
-
-function sendSignal(pids: readonly number[], signal: NodeJS.Signals): void {
-  for (const pid of pids) {
-    try {
-      process.kill(pid, signal);
-    } catch {
-      // The process has ended, or belongs to another user. `#waitForExit` waits for a process of another user.
     }
   }
 }

@@ -1,9 +1,9 @@
 /**
- * Lists the running processes of this host, so that `Job` can find all descendants of its program. Node has no API for
- * this, so this file reads /proc on Linux and runs `ps` elsewhere.
+ * Lists the running processes of this host, so that `ProcessTree` can find the descendants of a program. Node has no
+ * API for this, so this file reads /proc on Linux and runs `ps` elsewhere.
  */
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import process from 'node:process';
 
 export interface ProcessRow {
@@ -39,6 +39,8 @@ const STAT_FIELDS = [0, 1, 3, 19];
 
 /** Returns the same columns as `scanWithPs`, because many containers have no `ps`. */
 function scanProc(): (string | undefined)[][] {
+  // In a PID namespace without a /proc of its own, the numbers there are not our pids.
+  if (!existsSync('/proc/self') || readlinkSync('/proc/self') !== String(process.pid)) return [];
   return readdirSync('/proc').flatMap((pid) => {
     const stat = /^\d+$/.test(pid) ? readProc(`${pid}/stat`) : '';
     // The name stands in parentheses, and may itself contain spaces and parentheses.

@@ -1,0 +1,54 @@
+/** The signals that `relevo run` and `relevo register` pass on to their program. */
+import { closeSync, openSync } from 'node:fs';
+import { constants } from 'node:os';
+import process from 'node:process';
+import { isatty } from 'node:tty';
+
+type Signal = NodeJS.Signals;
+
+const toSignals = (names: string): Signal[] =>
+  names
+    .split(' ')
+    .map((name) => `SIG${name}` as Signal)
+    .filter((name) => name in constants.signals);
+
+/** Whether this process was started at a terminal. */
+export const HAS_TERMINAL = [0, 1, 2].some(isatty);
+
+export const STOP_SIGNALS = toSignals('INT TERM QUIT');
+/** A terminal sends these to all processes in its foreground. */
+export const TERMINAL_SIGNALS = toSignals('INT QUIT WINCH');
+/** At a terminal, the last three keep their meaning, and suspend this process. */
+export const PASSED_SIGNALS = toSignals(
+  `HUP INT QUIT TERM USR1 USR2 ALRM VTALRM XCPU IO PWR SYS TRAP ABRT WINCH URG CONT${HAS_TERMINAL ? '' : ' TSTP TTIN TTOU'}`,
+);
+
+const HAD_CONTROLLING_TERMINAL = hasControllingTerminal();
+
+/** Whether the terminal of our session has ended. That explains a SIGHUP. */
+export const hasHungUp = (): boolean => HAD_CONTROLLING_TERMINAL && !hasControllingTerminal();
+
+function hasControllingTerminal(): boolean {
+  try {
+    closeSync(openSync('/dev/tty', 'r'));
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Makes `listener` the only one for these signals. Returns a function that restores the earlier listeners. */
+export function takeSignals(listener: (signal: Signal) => void): () => void {
+  const earlier = PASSED_SIGNALS.map((name) => [name, process.rawListeners(name)] as const);
+  // A moment without any listener would let the signal end this process.
+  for (const [name, others] of earlier) {
+    process.on(name, listener);
+    for (const other of others) process.off(name, other as () => void);
+  }
+  return () => {
+    for (const [name, others] of earlier) {
+      for (const other of others) process.on(name, other as () => void);
+      process.off(name, listener);
+    }
+  };
+}

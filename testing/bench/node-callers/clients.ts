@@ -3,6 +3,7 @@ import { once, type EventEmitter } from 'node:events';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { z } from 'zod';
 import type { Relevo } from '#library/index.js';
 
 export interface Client {
@@ -16,6 +17,8 @@ export interface Client {
   lockAndUnlock(name: string): Promise<unknown>;
   /** Copies and watches the prefix, puts the key, waits for that change, and ends the watch. */
   mirrorOnce(prefix: string, key: string, value: Buffer): Promise<void>;
+  /** The same with a schema. `etcd3` has no such thing, so it only mirrors. */
+  settingsOnce(prefix: string, key: string, value: Buffer): Promise<void>;
 }
 
 /** The part of `etcd3` that the benchmark uses. */
@@ -44,6 +47,8 @@ interface Etcd3Put {
   exec(): Promise<unknown>;
 }
 
+const SCHEMA = z.record(z.string(), z.record(z.string(), z.string()));
+
 /** `build`: the folder of a built commit. */
 export async function connectRelevo(build: string, endpoints: readonly string[]): Promise<Client> {
   const url = pathToFileURL(join(build, 'dist/lib/api/index.cjs'));
@@ -61,6 +66,11 @@ export async function connectRelevo(build: string, endpoints: readonly string[])
       await Promise.all([once(mirror, 'change'), client.put(key, value)]);
       mirror.stop();
     },
+    async settingsOnce(prefix, key, value) {
+      const settings = await client.settings(prefix, SCHEMA);
+      await Promise.all([once(settings, 'change'), client.put(key, value)]);
+      settings.stop();
+    },
   };
 }
 
@@ -72,6 +82,11 @@ export function connectEtcd3(folder: string, endpoints: readonly string[]): Clie
   const client = new library.Etcd3({ hosts: endpoints });
   const list = async (prefix: string): Promise<number> =>
     (await client.getAll().prefix(prefix).exec()).kvs.length;
+  async function mirrorOnce(prefix: string, key: string, value: Buffer): Promise<void> {
+    const [watcher] = await Promise.all([client.watch().prefix(prefix).create(), list(prefix)]);
+    await Promise.all([once(watcher, 'put'), client.put(key).value(value).exec()]);
+    await watcher.cancel();
+  }
   return {
     put: (key, value) => client.put(key).value(value).exec(),
     async putWithTtl(key, value, TTL) {
@@ -91,10 +106,7 @@ export function connectEtcd3(folder: string, endpoints: readonly string[]): Clie
     get: async (key) => (await client.get(key).buffer())?.length,
     list,
     lockAndUnlock: (name) => client.lock(name).do(() => undefined),
-    async mirrorOnce(prefix, key, value) {
-      const [watcher] = await Promise.all([client.watch().prefix(prefix).create(), list(prefix)]);
-      await Promise.all([once(watcher, 'put'), client.put(key).value(value).exec()]);
-      await watcher.cancel();
-    },
+    mirrorOnce,
+    settingsOnce: mirrorOnce,
   };
 }

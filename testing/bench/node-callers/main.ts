@@ -8,7 +8,7 @@ import { connectEtcd3, connectRelevo, type Client } from './clients.js';
 
 interface Task {
   readonly endpoints: readonly string[];
-  readonly kind: 'put' | 'get' | 'list' | 'ttl' | 'increment' | 'lock' | 'mirror';
+  readonly kind: 'put' | 'get' | 'list' | 'ttl' | 'increment' | 'lock' | 'mirror' | 'settings';
   readonly keys: number;
   readonly valueBytes: number;
   /** In base64. The puts write them in turn. */
@@ -64,6 +64,8 @@ async function prepare({
     lock: (n, caller) => clientOf(caller).lockAndUnlock(`/locks${keyOf(n, keys)}`),
     // A new value, because a mirror may skip a put that changes nothing.
     mirror: (n, caller) => clientOf(caller).mirrorOnce(PREFIX, keyOf(n, keys), Buffer.from(`${n}`)),
+    settings: (n, caller) =>
+      clientOf(caller).settingsOnce(PREFIX, keyOf(n, keys), Buffer.from(`${n}`)),
     async list(_, caller) {
       if ((await clientOf(caller).list(PREFIX)) !== keys) throw new Error('a key is missing');
     },

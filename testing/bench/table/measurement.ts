@@ -125,7 +125,7 @@ function startCallers(
       : [process.execPath, join(build, 'services/client/bin/relevo.js')];
   const args = line.split(' ').map((word) => word.replace('{file}', join(plan.directory, 'file')));
   // etcdctl saves a snapshot only with a single endpoint.
-  const command: CommandLine = [...start, ...args, `--endpoints=${endpoints[0]}`];
+  const command: CommandLine = [...start, `--endpoints=${endpoints[0]}`, ...args];
   return new Callers(program, accessTo(system), { ...load, command, input });
 }
 

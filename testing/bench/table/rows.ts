@@ -100,6 +100,13 @@ const LIBRARY: readonly Cells[] = [
     [100, 100, 'json'],
     1,
   ],
+  [
+    'library-settings',
+    'open settings of 100 keys, and see a change',
+    'settings',
+    [100, 100, 'text'],
+    1,
+  ],
 ];
 
 const SECURE: readonly Cells[] = [
@@ -132,6 +139,13 @@ const COMMANDS: readonly (readonly [string, string, Data, Command, Command])[] =
       input: IMPORTED.map((name) => `${name}=value\n`).join(''),
     },
     { line: 'txn', input: `\n${IMPORTED.map((name) => `put {n}/${name} value\n`).join('')}\n\n` },
+  ],
+  [
+    'command-run',
+    'start a program with 1,000 settings',
+    SMALL,
+    { line: `run ${PREFIX} -- true` },
+    { line: `get --prefix ${PREFIX}` },
   ],
   [
     'command-backup',

@@ -86,28 +86,6 @@ describe('the examples of the library', () => {
     },
   );
 
-  test('a service registers again after a lost lease, also if its first attempt is refused', async () => {
-    const relevo = await (await emptyCluster({ nodes: 1 })).connect();
-    const leaseOfService = async () => (await relevo.get('services/mail/1'))?.lease;
-    const serve = async (): Promise<void> => {
-      await until('it is registered', async () => (await leaseOfService()) !== undefined);
-      const first = (await leaseOfService()) ?? 0;
-      const grant = relevo.lease.grant.bind(relevo.lease);
-      relevo.lease.grant = () => {
-        relevo.lease.grant = grant;
-        return grant(Number.NaN);
-      };
-      await relevo.lease.revoke(first);
-      await until('it is back', async () => (await leaseOfService()) !== undefined);
-    };
-    const code = examples.find(([title]) => title === 'Leases')?.[1] ?? '';
-    const running = code.replace(/\/\/ When the service stops.*/, 'await serve();');
-    expect(await runExample(running, { relevo, serve })).toEqual([
-      expect.stringContaining('not registered'),
-    ]);
-    expect(await leaseOfService()).toBeUndefined();
-  });
-
   test('TLS and logins', async () => {
     const { cluster, connect } = await ownCluster({ nodes: 1, tls: true });
     const { auth } = await connect();

@@ -157,7 +157,9 @@ test('TOML, .properties and a file for a shell have limits that suit their parse
   expect(() => parseShell(`export A='${"'\\''".repeat(4_000_000)}'`, 'f')).toThrow(
     'expected export',
   );
-  expect(() => parseProperties('\n'.repeat(1_000_001), 'f')).toThrow('1000000 lines');
+  expect(() => parseProperties('\n'.repeat(1_000_001), 'f', () => undefined)).toThrow(
+    '1000000 lines',
+  );
 });
 
 test.each(['env', 'yaml'])('an export as %s refuses more than an import takes', async (format) => {

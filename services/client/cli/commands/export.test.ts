@@ -94,6 +94,14 @@ test('.env has the spelling that suits all readers, or names the key and the rea
   expect(err).not.toContain('ecret');
 });
 
+test('in .env, a line break after a backslash stays a line break', async () => {
+  await put({ 'a/A': "it's \\\nlong" });
+  expect(await run('export a/ --format env')).toMatchObject({
+    out: `A="it's \\\nlong"\n`,
+    err: '',
+  });
+});
+
 test.each(['env', 'shell', 'json', 'nested-json', 'yaml'])(
   'as %s, a prefix without keys is an error, unless it is optional',
   async (format) => {

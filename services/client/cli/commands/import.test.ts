@@ -195,6 +195,7 @@ test.each([
   ['a.toml', 'line 2: invalid TOML', 'a = 1\n[a]'],
   ['a.toml', 'line 3: the key a/b is also in', '"a/b" = 1\n[a]\nb = 2'],
   ['a.toml', 'invalid TOML', 'a = "\\ud800"'],
+  ['a.toml', 'Unexpected character U+00A0', 'a\u00a0= 1'],
   ['a.toml', 'the file has no keys', '# note'],
   ['a.properties', 'the file has no keys', '# note'],
   ['a.properties', 'line 2: \\u needs four', '# \\u\na=C:\\users'],
@@ -278,6 +279,14 @@ test('nothing is written if a later file is wrong, or if standard input is named
   expect(broken.err).toContain('b.toml, line 1');
   world.input = Buffer.from('{"a": 1}');
   expect([broken.exit, (await run('import - - --yes')).exit, await state()]).toEqual([2, 2, {}]);
+});
+
+test('quotes in .properties stay, with a warning', async () => {
+  const { err } = await importFile('a.properties', 'a=1\nb="x"');
+  expect([err, await state()]).toEqual([
+    expect.stringContaining('line 2: as in Java'),
+    { a: '1', b: '"x"' },
+  ]);
 });
 
 test('--document chooses one document of a YAML file', async () => {

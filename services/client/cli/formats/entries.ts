@@ -67,6 +67,12 @@ function hasKeyBelow(sorted: readonly Entry[], key: Buffer): boolean {
   return sorted[low]?.key.subarray(0, prefix.length).equals(prefix) === true;
 }
 
+/** For a syntax error: a no-break space or a typographic quote looks like the right character. */
+export function nameLookalike(text: string, offset: number): string {
+  const unit = text.charCodeAt(offset);
+  return unit > 0x7e ? ` U+${unit.toString(16).toUpperCase().padStart(4, '0')}` : '';
+}
+
 export function decodeBase64(text: unknown, location: string): Buffer {
   const bytes = Buffer.from(typeof text === 'string' ? text : '', 'base64');
   if (bytes.toString('base64') !== text) throw invalid(location, 'its key or value is not base64');

@@ -35,6 +35,10 @@ const SPELLINGS: readonly Spelling[] = [
     misread: { Node: /^["'`]/, Compose: /^["']|\$[$A-Za-z_{]/ },
   },
   { spell: (value) => `\`${value}\``, misread: { Node: /`/, Compose: /^/ } },
+  {
+    spell: (value) => `"${value}"`,
+    misread: { Node: /"/, Compose: /"|\$[$A-Za-z_{]|\\(?:[abcftv0$\\]|$)/ },
+  },
 ];
 
 /**

@@ -83,7 +83,7 @@ async function* readEntries(
     invocation.print.note(`${name} is marked as outdated: it may lack the newest writes`);
   const bytes = tryRead(name, () => readFileSync(path));
   const format = options.format ?? detectFormat(name, head);
-  const entries = await parse(format, bytes, name, options);
+  const entries = await parse(format, bytes, name, options, (text) => invocation.print.note(text));
   if (entries.length === 0) checkEmpty(format, head, name);
   yield* entries;
 }
@@ -106,6 +106,7 @@ async function parse(
   bytes: Buffer,
   name: string,
   { prune, document }: FileOptions,
+  warn: (text: string) => void,
 ): Promise<Entry[]> {
   if (document !== undefined && format !== 'yaml')
     throw invalid(name, '--document is only for YAML. If it is YAML, add --format yaml');
@@ -118,7 +119,8 @@ async function parse(
   // Other commands start faster without the packages for these formats.
   if (format === 'yaml') return (await import('./yaml.js')).parseYaml(text, name, document);
   if (format === 'toml') return (await import('./toml.js')).parseToml(text, name);
-  if (format === 'properties') return (await import('./properties.js')).parseProperties(text, name);
+  if (format === 'properties')
+    return (await import('./properties.js')).parseProperties(text, name, warn);
   return PARSERS[format](text, name);
 }
 

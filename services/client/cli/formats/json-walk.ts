@@ -4,6 +4,7 @@
  */
 import { printParseErrorCode, visit } from 'jsonc-parser';
 import { DEPTH_MAX, invalid, TOO_DEEP } from '../input-limits.js';
+import { nameLookalike } from './entries.js';
 
 /** The output of etcdctl has up to seven values for each key. */
 const VALUES_MAX = 10_000_000;
@@ -58,10 +59,7 @@ export function walkJson(text: string, file: string, listener?: JsonListener): v
       },
       onError(code, offset, _length, row) {
         const words = printParseErrorCode(code).replace(/\B[A-Z]/g, ' $&');
-        // A no-break space or a typographic quote looks like the right character.
-        const unit = text.charCodeAt(offset);
-        const shown = unit > 0x7e ? ` U+${unit.toString(16).toUpperCase().padStart(4, '0')}` : '';
-        refuse(row, `invalid JSON: ${words.toLowerCase()}${shown}`);
+        refuse(row, `invalid JSON: ${words.toLowerCase()}${nameLookalike(text, offset)}`);
       },
     },
     { allowTrailingComma: isLenient, disallowComments: !isLenient },

@@ -8,10 +8,17 @@ import { EntryList } from './entries.js';
 const LINES_MAX = 1_000_000;
 const BROKEN_ESCAPE = /^(?![ \t\f]*[#!]).*(?<!\\)(?:\\\\)*\\u(?![\da-fA-F]{4})/;
 
-/** Returns sorted entries. Throws a PreconditionFailed, with the line, for what would silently get another meaning. */
-export function parseProperties(text: string, file: string): Entry[] {
+/**
+ * Returns sorted entries. Throws a PreconditionFailed, with the line, for what would silently get another meaning.
+ * `warn` gets the first value between quotes, which Java keeps, although its author may not expect that.
+ */
+export function parseProperties(text: string, file: string, warn: (text: string) => void): Entry[] {
   const entries = new EntryList();
-  for (const node of readNodes(text, file)) {
+  const nodes = readNodes(text, file);
+  const quoted = nodes.find(({ escapedValue }) => /^(["']).*\1$/.test(escapedValue));
+  if (quoted !== undefined)
+    warn(`${file}, line ${quoted.startingLineNumber}: as in Java, quotes are a part of the value`);
+  for (const node of nodes) {
     const location = `${file}, line ${node.startingLineNumber}`;
     const problem = findProblem(node);
     if (problem !== null) throw invalid(location, problem);

@@ -6,7 +6,7 @@ import { ParseError, parseTOML, type AST } from 'toml-eslint-parser';
 import { escapeControl } from '#core/text/safe-text.js';
 import { DEPTH_MAX, invalid, TOO_DEEP } from '../input-limits.js';
 import type { Entry } from '../undo/plan.js';
-import { EntryList } from './entries.js';
+import { EntryList, nameLookalike } from './entries.js';
 
 /** The parser passes the characters of a string as arguments, so it runs out of stack at about twice this length. */
 const STRING_LENGTH_MAX = 65_536;
@@ -64,7 +64,7 @@ class TomlFile {
       if (error instanceof ParseError)
         throw invalid(
           this.#locate(error.lineNumber),
-          `invalid TOML: ${escapeControl(error.message)}`,
+          `invalid TOML: ${escapeControl(error.message)}${nameLookalike(text, error.index)}`,
         );
       if ((error as Error).name !== 'RangeError') throw error;
       throw invalid(this.#file, `${TOO_LONG}, or ${TOO_DEEP}`);

@@ -18,13 +18,13 @@ interface Spelling {
 }
 
 /**
- * Node drops CR, knows no `\r`, and ends a value at the first closing quote. Compose knows no backticks, and takes `\'`
- * for an escape. Outside single quotes it replaces variables, and inside double quotes the escapes of C.
+ * Node drops CR, and knows no `\r`. Both readers end a value at the first closing quote. Compose knows no backticks.
+ * Outside single quotes it replaces variables, and inside double quotes the escapes of C.
  */
 const SPELLINGS: readonly Spelling[] = [
   {
     spell: (value) => (PLAIN.test(value) ? value : `'${value}'`),
-    misread: { Node: /'/, Compose: /'|(?<!\\)(?:\\\\)*\\$/ },
+    misread: { Node: /'/, Compose: /'/ },
   },
   {
     spell: (value) => `"${value.replaceAll('\n', '\\n').replaceAll('\r', '\\r')}"`,

@@ -23,7 +23,7 @@ import { formatKeyCount } from '../undo/preview.js';
 const HELP = `
 The default, text, has whole keys and any bytes. The other formats are for
 settings. They leave out the prefix and keys that expire, and refuse a binary
-value or a prefix without keys. Of several prefixes, the later one wins.
+value, a prefix without keys, and more than import reads. A later prefix wins.
   env          for dotenv, Node's --env-file and Compose. It can't hold a name
                with /, and warns of a value that one of them will misread.
   shell        for sh: db/host becomes export DB_HOST='...'

@@ -22,9 +22,10 @@ Nested names are joined with /, and a list becomes one JSON value. A value keeps
 its text, so 1.10, no and \${HOME} arrive unchanged. There are two exceptions:
 TOML's 1_000 and 0xff become 1000 and 255, and inside a list, YAML's True, False
 and ~ become JSON's words. JSON may have comments. Consul's flags are dropped.
-A .env means what dotenv reads, and .properties what Java reads; its names keep
-their dots. A name that comes twice in one file is an error. Text must be UTF-8,
-or UTF-16 with a byte order mark. Other formats, such as .ini, are refused.`;
+A .env means what dotenv reads; what dotenv would drop is an error. Java's
+.properties keep the dots in their names. No name may come twice in one file.
+Text must be UTF-8, or UTF-16 with a byte order mark. Other formats, such as
+.ini, are refused. So is --prune if the files have no keys.`;
 
 export const importKeys: Command<[string[]], ImportOptions> = {
   name: 'import',

@@ -159,6 +159,7 @@ const RECOVERY_AIMS: readonly PlanOverrides[] = [
 const KEYS_WITH_DEADLINES: PlanOverrides['fixed'] = {
   ...FEW_CLIENTS,
   clients: 1,
+  callersPerClient: 1,
   thinkMs: 100,
   spares: 0,
   counterClients: 3,

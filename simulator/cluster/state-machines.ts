@@ -1,5 +1,4 @@
 /** The production state machines that run in the simulated world, and their types. All of them are pure. */
-import type { WallClock } from './node/wall-clock.js';
 import { ClientSession } from '#library/session/session.js';
 import type { ReplicaRules } from '#services/node/replica.js';
 import type { IdentityRules } from '#services/proxy/cluster-identity.js';
@@ -31,7 +30,7 @@ export interface WorldRules extends ReplicaRules {
   /** Rules of the data that replace those of `state` on single nodes, by the capacity or the clock of the node. */
   readonly stateOf?: (
     capacity: number,
-    clock: WallClock,
+    clock: { readonly ms: number },
   ) => Partial<NonNullable<ReplicaRules['state']>>;
   readonly router?: ConstructorParameters<typeof Router>[2];
   readonly identity?: IdentityRules;

@@ -1,5 +1,6 @@
 // Bundles the programs with all their imports, and the library. Code that programs share goes into separate chunks.
 import { spawnSync } from 'node:child_process';
+import { isBuiltin } from 'node:module';
 import { basename } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
@@ -112,6 +113,22 @@ const LIBRARY_OPTIONS = {
   outdir: 'lib/api',
 };
 
+/**
+ * dotenv requires modules of Node, and an ES module has no `require`. One from `import.meta.url` would break when an
+ * application bundles the library as CommonJS.
+ */
+const IMPORT_BUILTINS = {
+  name: 'import-builtins',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^[\w:]+$/ }, ({ path, kind }) =>
+      kind === 'require-call' && isBuiltin(path) ? { path, namespace: 'imported' } : undefined,
+    );
+    onLoad({ filter: /^/, namespace: 'imported' }, ({ path }) => ({
+      contents: `export * from '${path}';`,
+    }));
+  },
+};
+
 /** The library, for `require`. */
 export const COMMONJS_OPTIONS = {
   ...LIBRARY_OPTIONS,
@@ -147,6 +164,7 @@ export async function bundlePackage() {
     define,
     format: 'esm',
     outExtension: { '.js': '.mjs' },
+    plugins: [IMPORT_BUILTINS],
   });
   const common = await build({ ...COMMONJS_OPTIONS, define });
   // The dashboard is built already. This only finds the packages in it.

@@ -48,6 +48,7 @@ import {
   CONNECT_SIGNATURES,
   KEYS_SIGNATURES,
 } from './signatures.js';
+import { withRenewalLinks } from './renewal-transport.js';
 import { networkTransport, onlyLoopback, rejectingTransport, type Transport } from './transport.js';
 import type {
   CallOptions,
@@ -590,7 +591,7 @@ function prepareNetwork(endpoints: unknown, options: ClientOptions) {
   const tlsOptions = scheme === 'https' ? { tls: options.tls ?? {} } : options;
   const identity = chooseIdentity(addresses, tlsOptions);
   const { name = 'relevo client', clusterId = '' } = options;
-  const transport = networkTransport(name, clusterId, identity);
+  const transport = withRenewalLinks(networkTransport(name, clusterId, identity));
   const mayLeaveMachine = identity !== null || options.plaintext === true;
   return { addresses, transport: mayLeaveMachine ? transport : onlyLoopback(transport) };
 }

@@ -10,7 +10,6 @@ import { dialEnvelopeStream, type EnvelopeStreamEvents } from '#runtime/rpc/enve
 import { GREETING_TIMEOUT_MS } from '#runtime/rpc/transport/channel-options.js';
 import type { Reply, Request, Welcome } from '#core/envelope/frames.js';
 import { PROGRAM } from '#core/identity/versions.js';
-import { withRenewalLinks } from './renewal-transport.js';
 
 /**
  * The events of a link: replies come between `connected` and `lost`. No handler is called before `dial` has returned.
@@ -48,7 +47,7 @@ export function networkTransport(
   const kind = PeerKind.PEER_KIND_CLIENT;
   const greeting = { ...PROGRAM, kind, clusterId, name };
   const timeout = new ConnectTimeout(GREETING_TIMEOUT_MS);
-  return withRenewalLinks({
+  return {
     dial: (endpoint, events) => {
       const handlers: EnvelopeStreamEvents = {
         connecting: () => events.receiving?.(),
@@ -63,7 +62,7 @@ export function networkTransport(
       return dialEnvelopeStream(endpoint, greeting, handlers, { identity, timeout });
     },
     close: () => identity?.close(),
-  });
+  };
 }
 
 /** Keeps unencrypted connections on this machine. The endpoints were checked before, but a learned node was not. */

@@ -1,7 +1,7 @@
 /** Adaptive timers. */
 import { logIndex, nodeId, term, type HeartbeatTiming } from './index.js';
 import { Cluster } from './testing/cluster.js';
-import { at, entriesOf, Solo } from './testing/solo.js';
+import { at, entriesOf, members, Solo } from './testing/solo.js';
 
 const ADAPTIVE = { adaptive: true };
 const TIMING: HeartbeatTiming = { intervalMs: 25, sentAtUs: 7, roundTripUs: 400 };
@@ -69,9 +69,11 @@ describe('a follower', () => {
   });
 
   test.each([0, 140])('ignores the last bytes of a leader that has died, %i ms later', (ms) => {
-    const node = heartbeat(new Solo(ADAPTIVE));
+    // With five voters, the pre-vote begins only after a pause.
+    const node = heartbeat(new Solo(ADAPTIVE, { membership: members([1, 2, 3, 4, 5]) }));
     node.step({ type: 'connection-lost', peer: nodeId(2) });
     node.wait(ms);
+    expect(node.raft.role).toBe(ms === 0 ? 'follower' : 'pre-candidate');
     node.step({ type: 'receiving', peer: nodeId(2) });
     expect(askForPreVote(node)).toBe(true);
   });

@@ -9,11 +9,14 @@ import { RequestKind, type Caller } from '#core/envelope/frames.js';
 import { METHODS } from '#core/api/methods.js';
 import { IdMap } from '#core/collections/id-map.js';
 import { TIMER_MS_MAX } from '#runtime/timers/timers.js';
+import { ConnectWait } from './connect-wait.js';
+import { EarlyGreeting } from './early-greeting.js';
 import { hasCode, RelevoError } from './error.js';
 import { LifeCycle } from './life-cycle.js';
 import { Links } from './links.js';
 import { formatRequestId } from './request-id.js';
 import type { Done } from './results.js';
+import { Addresses } from './session/addresses.js';
 import { Inbox } from './session/inbox.js';
 import { ClientSession } from './session/session.js';
 import {
@@ -131,15 +134,18 @@ const RELEASE_METHODS: readonly number[] = [
 ];
 
 /** Whether and where the client may go on without a proxy. */
-export type FallbackOptions = Pick<ClientOptions, 'proxyOnly' | 'nodes' | 'nodesOf'>;
+export type FallbackOptions = Pick<ClientOptions, 'proxyOnly' | 'nodes' | 'knownAddresses'>;
 
 export class Calls {
   readonly #transport: Transport;
-  readonly #links: Links;
+  readonly #addresses: Addresses;
   readonly #session: ClientSession;
   /** The default timeout of a call. */
   readonly timeoutMs: number;
   #login: UserLogin | null = null;
+  /** It is null from the session's first event on. */
+  #earlyGreeting: EarlyGreeting | null;
+  #connectWait: ConnectWait | null = null;
   readonly lifeCycle = new LifeCycle((event) => this.#handle(event));
 
   #lastCallId = 0;
@@ -162,22 +168,23 @@ export class Calls {
     endpoints: readonly string[],
     transport: Transport,
     timeoutMs: number,
-    { proxyOnly = false, nodes, nodesOf }: FallbackOptions = {},
+    { proxyOnly, nodes, knownAddresses }: FallbackOptions = {},
   ) {
     this.#transport = transport;
-    const links = new Links(transport, {
-      catchUp: () => this.#catchUp(),
-      handle: (event, now) => this.#handle(event, now),
+    const addresses = knownAddresses ?? new Addresses(endpoints, { proxyOnly, nodes });
+    this.#addresses = addresses;
+    this.#earlyGreeting = proxyOnly === true ? null : new EarlyGreeting(addresses, transport);
+    const links = new Links(transport, (id, event) => {
+      this.#handle({ type: 'link', id, event });
+      this.#connectWait?.check();
     });
-    this.#links = links;
     this.timeoutMs = timeoutMs;
     const seed = Math.floor(Math.random() * 2 ** 32);
-    const config = { ...SESSION_DEFAULTS, endpoints, nodes, nodesOf, timeoutMs, seed };
+    const config = { ...SESSION_DEFAULTS, addresses, timeoutMs, seed };
     this.#session = new ClientSession(config, {
-      dial: (address) => links.dial(address),
-      hangUp: () => links.hangUp(),
-      send: (requests) => links.send(requests),
-      spare: proxyOnly ? undefined : links.spare,
+      dial: (id, address) => links.dial(id, address),
+      hangUp: (id) => links.hangUp(id),
+      send: (id, requests) => links.send(id, requests),
       message: (callId, number, payload, position) => {
         const waiter = this.#waiters.get(callId);
         if (waiter === undefined)
@@ -202,21 +209,20 @@ export class Calls {
   }
 
   get peer(): Peer | null {
-    return this.#links.peer;
-  }
-
-  get knownNodes(): readonly string[] {
-    return this.#session.addresses.nodes;
+    const { link } = this.#session.search;
+    if (link === null) return null;
+    const { name, nodeId, clusterId } = link.welcome;
+    return { endpoint: link.address, name, nodeId, clusterId };
   }
 
   get proxyProblem(): string | null {
-    const { addresses, isAtLastResort } = this.#session;
-    return isAtLastResort ? addresses.describeFailures(addresses.endpoints) : null;
+    const { search } = this.#session;
+    return search.link?.isLastResort === true ? search.describeFailures(false) : null;
   }
 
   /** Until then, a missing connection may mean a wrong setup. So nothing may wait for it without a limit. */
   get hasEverConnected(): boolean {
-    return this.#session.hasEverConnected;
+    return this.#session.search.hasEverConnected;
   }
 
   /** If a timeout comes while there is no connection, this adds the cause to its message. Other errors stay. */
@@ -425,8 +431,10 @@ export class Calls {
     if (onAbort !== null) signal?.removeEventListener('abort', onAbort);
   }
 
-  #handle(event: SessionEvent, now = this.#catchUp()): void {
-    this.#session.handle(event, now);
+  #handle(event: SessionEvent): void {
+    this.#earlyGreeting?.stop();
+    this.#earlyGreeting = null;
+    this.#session.handle(event, this.#catchUp());
     this.#armTimer();
   }
 
@@ -473,7 +481,10 @@ export class Calls {
 
   /** Resolves with the first connection, or rejects with a RelevoError. A call also connects by itself. */
   connect(signal: AbortSignal | undefined): Promise<void> {
-    return this.#links.connect(this.#session.addresses, this.timeoutMs, signal);
+    const wait = new ConnectWait(this.#session.search, this.#addresses, this.timeoutMs, signal);
+    this.#connectWait = wait;
+    if (signal?.aborted !== true) this.#handle({ type: 'connect' });
+    return wait.result.finally(() => (this.#connectWait = null));
   }
 }
 

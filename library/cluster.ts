@@ -40,11 +40,6 @@ export class ClusterCalls {
     this.#calls = calls;
   }
 
-  /** The `host:port` of the nodes that the client would try without a proxy. */
-  get knownNodes(): readonly string[] {
-    return this.#calls.knownNodes;
-  }
-
   /** Why the client uses a node instead of its endpoints, or null if it does not. */
   get proxyProblem(): string | null {
     return this.#calls.proxyProblem;

@@ -1,62 +1,44 @@
-/** One wait for a connection, across any number of dials. Its error says why each address has failed. */
-import type { Addresses } from './session/addresses.js';
+/** The wait of `Relevo.connect` for a connection, across any number of dials. Its error says why each has failed. */
 import { RelevoError } from './error.js';
-
-export type Tried = Pick<Addresses, 'endpoints' | 'describeFailures'>;
+import type { Addresses } from './session/addresses.js';
+import type { SearchView } from './session/session.js';
 
 export class ConnectWait {
-  readonly #addresses: Tried;
-  readonly #signal: AbortSignal | undefined;
-  readonly #onEnd: (failure: RelevoError | null) => void;
-  readonly #timer: NodeJS.Timeout;
-  #rejectionsInARow = 0;
+  /** Resolves with the first connection, or rejects with a RelevoError. */
+  readonly result: Promise<void>;
+  readonly #search: SearchView;
+  #end: (failure?: RelevoError) => void = () => undefined;
 
-  /** `onEnd` gets null if a dial has succeeded. If `signal` is aborted already, the owner must call `cancel`. */
-  constructor(
-    addresses: Tried,
-    timeoutMs: number,
-    signal: AbortSignal | undefined,
-    onEnd: (failure: RelevoError | null) => void,
-  ) {
-    this.#addresses = addresses;
-    this.#signal = signal;
-    this.#onEnd = onEnd;
-    this.#timer = setTimeout(() => this.#timeOut(timeoutMs), timeoutMs);
-    signal?.addEventListener('abort', this.cancel);
+  constructor(search: SearchView, addresses: Addresses, timeoutMs: number, signal?: AbortSignal) {
+    this.#search = search;
+    const fail = (code: 'cancelled' | 'timeout'): void => {
+      const targets = addresses.endpoints.join(', ');
+      const what =
+        code === 'timeout'
+          ? `no connection to ${targets} within ${timeoutMs} ms`
+          : `connecting to ${targets} was cancelled`;
+      const why = search.describeFailures() || 'no answer yet';
+      this.#end(new RelevoError(code, 'not-done', `${what}: ${why}`));
+    };
+    const cancel = (): void => fail('cancelled');
+    const timer = setTimeout(() => fail('timeout'), timeoutMs);
+    signal?.addEventListener('abort', cancel);
+
+    this.result = new Promise((resolve, reject) => {
+      this.#end = (failure) => {
+        clearTimeout(timer);
+        signal?.removeEventListener('abort', cancel);
+        if (failure === undefined) resolve();
+        else reject(failure);
+      };
+    });
+    if (signal?.aborted) cancel();
   }
 
-  onConnected(): void {
-    this.#end(null);
-  }
-
-  /** Ends the wait when all endpoints have rejected this client, because they would do so again. */
-  onLost(reason: string, rejected: boolean): void {
-    this.#rejectionsInARow = rejected ? this.#rejectionsInARow + 1 : 0;
-    if (this.#rejectionsInARow < this.#addresses.endpoints.length) return;
-    this.#end(new RelevoError('wrong-cluster', 'refused', reason));
-  }
-
-  readonly cancel = (): void => {
-    const text = `connecting to ${this.#targets} was cancelled: ${this.#failures}`;
-    this.#end(new RelevoError('cancelled', 'not-done', text));
-  };
-
-  get #targets(): string {
-    return this.#addresses.endpoints.join(', ');
-  }
-
-  get #failures(): string {
-    return this.#addresses.describeFailures() || 'no answer yet';
-  }
-
-  #timeOut(timeoutMs: number): void {
-    const text = `no connection to ${this.#targets} within ${timeoutMs} ms: ${this.#failures}`;
-    this.#end(new RelevoError('timeout', 'not-done', text));
-  }
-
-  #end(failure: RelevoError | null): void {
-    clearTimeout(this.#timer);
-    this.#signal?.removeEventListener('abort', this.cancel);
-    this.#onEnd(failure);
+  /** Call it after each event of a connection. Endpoints that have all rejected this client would do so again. */
+  check(): void {
+    const { link, rejection } = this.#search;
+    if (link !== null) this.#end();
+    else if (rejection !== null) this.#end(new RelevoError('wrong-cluster', 'refused', rejection));
   }
 }

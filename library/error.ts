@@ -10,7 +10,7 @@ import { escapeControl } from '#core/text/safe-text.js';
 export type FailureOutcome = 'not-done' | 'refused' | 'unknown';
 
 /**
- * The codes of the server, and those of the library itself. [The table of error codes](../../../docs/errors.md) says
+ * The codes of the server, and those of the library itself. [The table of error codes](../docs/errors.md) says
  * what to do about each one.
  *
  * @useDeclaredType
@@ -19,7 +19,7 @@ export type FailureOutcome = 'not-done' | 'refused' | 'unknown';
 export type RelevoErrorCode = ErrorCode | 'closed' | 'conflict' | 'not-owner' | 'plaintext';
 
 /**
- * The error of a call that has failed. [The table of error codes](../../../docs/errors.md) says what to do about each
+ * The error of a call that has failed. [The table of error codes](../docs/errors.md) says what to do about each
  * code.
  *
  * Every call can fail with `timeout`, with `cancelled` by its signal, or with `closed` after `close`. An outage or an

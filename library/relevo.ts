@@ -138,8 +138,8 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
    * connection breaks, the next endpoint is tried. An endpoint that is `undefined` fails each call, but not the
    * constructor, so that a program can be built without its environment variables.
    *
-   * While no proxy serves, the client uses a node, and then returns to a proxy. It learns the nodes from the proxy. To
-   * start during such an outage, list the nodes after the proxies.
+   * While no proxy serves, the client uses a node, and then returns to a proxy. It learns the nodes from the proxy,
+   * also if it makes no call for a second. To start during such an outage, list the nodes after the proxies.
    *
    * @throws `plaintext` if an endpoint needs TLS. A `TypeError` for an invalid argument. An `Error` with the name
    * `TlsProblem` for an invalid TLS file.
@@ -241,8 +241,12 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
       readonly token?: string | undefined;
     } = {},
   ): Promise<Relevo> {
-    const { timeoutMs, user, token, signal, proxyOnly, nodes, nodesOf } = options;
-    const relevo = new Relevo(endpoints, { timeoutMs, user, proxyOnly, nodes, nodesOf }, transport);
+    const { timeoutMs, user, token, signal, proxyOnly, nodes, knownAddresses } = options;
+    const relevo = new Relevo(
+      endpoints,
+      { timeoutMs, user, proxyOnly, nodes, knownAddresses },
+      transport,
+    );
     if (token !== undefined && user === undefined)
       relevo.#calls.useLogin(loginWithToken(token, relevo.#calls));
     return relevo.#connect(signal);
@@ -362,7 +366,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   /**
    * Lists the keys with a prefix or in a range, with their values, all at one revision. By default, there is no limit,
    * and the keys come in the order of their bytes. With `limit`, `more` says whether keys are left.
-   * [This loop](../../../docs/clients.md#a-long-list-in-pages) reads them in pages.
+   * [This loop](../docs/clients.md#a-long-list-in-pages) reads them in pages.
    *
    * @throws `revision-compacted` or `revision-in-future` if the option `revision` is outside the history.
    * @example

@@ -187,7 +187,7 @@ const CLIENT_FIELDS = {
   clusterId: optional(TEXT),
   proxyOnly: FLAG,
   nodes: ANY,
-  nodesOf: ANY,
+  knownAddresses: ANY,
 };
 
 export const CLIENT_OPTIONS = options<Api.ClientOptions>(CLIENT_FIELDS);

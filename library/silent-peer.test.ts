@@ -5,16 +5,18 @@ import { Bench } from './testing/bench.js';
 const CUT_OFF = { outcome: Outcome.notDone, code: 'no-leader' };
 const isPing = ({ kind }: Request): boolean => kind === RequestKind.ping;
 
-/** Time passes, while each endpoint accepts connections, and answers only pings and the start of a watch. */
-function passWithPongs(bench: Bench, ms: number, pong: Partial<Reply> = {}): void {
+/** Time passes, while each endpoint accepts connections, and answers only pings (by `pongs`) and new watches. */
+function passWithPongs(bench: Bench, ms: number, ...pongs: Partial<Reply>[]): void {
+  const pongOfLink = () => pongs[Number(bench.session.search.link?.address.at(-1))];
   for (let passed = 0; passed < ms; passed += 50) {
     const dials = bench.dials.length;
     bench.pass(50);
     for (const request of bench.take()) {
-      if (isPing(request)) bench.reply(request, pong);
+      if (isPing(request)) bench.reply(request, pongOfLink());
       else if (request.kind === RequestKind.watch) bench.reply(request, { more: true });
     }
-    if (bench.dials.length > dials) bench.connected();
+    for (let at = dials; at < bench.dials.length; at++)
+      bench.connected({}, pongs[bench.dials[at] ?? 0]);
   }
 }
 
@@ -32,8 +34,9 @@ test('a write goes to the next endpoint after 0.6 s, with the same numbers', () 
   bench.pass(599);
   expect([bench.dials, bench.take().map(isPing)]).toEqual([[0], [true]]);
   bench.pass(1);
-  expect([bench.hangUps, bench.dials]).toEqual([1, [0, 1]]);
+  expect([bench.hangUps, bench.dials]).toEqual([0, [0, 1]]);
   bench.connected();
+  expect(bench.hangUps).toBe(1);
   const [again] = bench.take();
   expect([again?.session, again?.sequence]).toEqual([sent?.session, sent?.sequence]);
 });
@@ -52,10 +55,12 @@ test('a watch leaves a proxy that is cut off', () => {
   expect(bench.dials).toEqual([0, 1]);
 });
 
-test('a watch tries the proxies in turn while all are cut off', () => {
+test('a watch keeps its connection while all proxies are cut off, and tries them ever more slowly', () => {
   const bench = watching();
-  passWithPongs(bench, 7_000, CUT_OFF);
-  expect(bench.dials).toEqual([0, 1, 0, 1]);
+  passWithPongs(bench, 5_000, CUT_OFF, CUT_OFF);
+  bench.dials = [];
+  passWithPongs(bench, 3_000, CUT_OFF, CUT_OFF);
+  expect([bench.session.search.link?.id, bench.dials]).toEqual([1, [1, 0, 1, 0]]);
 });
 
 test.each([
@@ -131,17 +136,17 @@ test('on a slow link, the client learns the delay and then stays', () => {
 test('a dial without an answer goes on to the next endpoint, and gets more time in each round', () => {
   const bench = new Bench({ endpoints: 2 });
   bench.handle({ type: 'connect' });
-  bench.pass(700);
+  bench.pass(500);
   expect(bench.dials).toEqual([0, 1]);
-  bench.pass(2_000);
+  bench.pass(1_500);
   expect(bench.dials).toEqual([0, 1, 0]);
 });
 
-test('a client with one endpoint stays there, and sends no ping', () => {
+test('a client with one endpoint keeps its connection and two attempts, while nothing answers', () => {
   const bench = new Bench().open();
   bench.write(1);
   bench.pass(20_000);
-  expect([bench.hangUps, bench.dials, bench.take().filter(isPing)]).toEqual([0, [0], []]);
+  expect(bench.session.search.openLinks).toEqual([1, 2, bench.dials.length]);
 });
 
 test('with TLS and a round trip of 600 ms, the first dial and the first ping succeed', () => {
@@ -149,19 +154,19 @@ test('with TLS and a round trip of 600 ms, the first dial and the first ping suc
   bench.read(1);
   for (let step = 0; step < 3; step += 1) {
     bench.pass(600);
-    bench.handle({ type: 'receiving' });
+    bench.handle({ type: 'receiving' }, 1);
   }
   bench.pass(600);
-  bench.connected();
+  bench.connected({}, {}, 1);
   bench.pass(800);
-  expect([bench.dials, bench.take().some(isPing)]).toEqual([[0], true]);
+  expect([bench.session.search.openLinks, bench.take().some(isPing)]).toEqual([[1], true]);
 });
 
-test('a frozen proxy, whose host still accepts connections, is left after 0.7 s', () => {
+test('a frozen proxy, whose host still accepts connections, is left after 0.5 s', () => {
   const bench = new Bench({ endpoints: 2 });
   bench.read(1);
   bench.handle({ type: 'receiving' });
-  bench.pass(700);
+  bench.pass(500);
   expect(bench.dials).toEqual([0, 1]);
 });
 

@@ -2,6 +2,7 @@
  * A transport opens links for `Calls`; a link is one envelope stream to a proxy or node. Programs use the network
  * transport below. A proxy, which calls its own router, and the tests have transports in memory.
  */
+import timers from 'node:timers';
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import { hostOf } from '#runtime/text/addresses.js';
 import { isLoopback, type TlsIdentity } from '#runtime/tls/index.js';
@@ -34,9 +35,17 @@ export interface Link {
 export interface Transport {
   /** Makes one attempt to connect. A failure is reported through `lost`; `dial` never throws. */
   dial(endpoint: string, events: LinkEvents): Link;
+  /**
+   * Starts a timer that does not keep the process alive, and returns the function that clears it. Without this method,
+   * a client dials nothing before its first call.
+   */
+  startBackgroundTimer?(ms: number, run: () => void): () => void;
   /** Called when nothing will be dialled any more. */
   close?(): void;
 }
+
+/** A test that runs all its fake timers must not start an endless series of dials. */
+const realTimers = { setTimeout: timers.setTimeout, clearTimeout: timers.clearTimeout };
 
 /** Opens envelope streams over gRPC to endpoints of the form `host:port`. Without an `identity`, they use no TLS. */
 export function networkTransport(
@@ -60,6 +69,10 @@ export function networkTransport(
         state: () => undefined,
       };
       return dialEnvelopeStream(endpoint, greeting, handlers, { identity, timeout });
+    },
+    startBackgroundTimer: (ms, run) => {
+      const timer = realTimers.setTimeout(run, ms).unref();
+      return () => realTimers.clearTimeout(timer);
     },
     close: () => identity?.close(),
   };

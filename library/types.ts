@@ -4,6 +4,7 @@
  */
 
 import type { RelevoError } from './error.js';
+import type { Addresses } from './session/addresses.js';
 
 /** Text is encoded as UTF-8. */
 export type Data = string | Uint8Array;
@@ -61,11 +62,11 @@ export interface ClientOptions {
    */
   readonly nodes?: readonly string[] | undefined;
   /**
-   * The cluster to which `nodes` must belong. Without it, they are trusted like the endpoints.
+   * What the caller knows about the cluster. It replaces `proxyOnly` and `nodes`, and the client adds to it.
    *
    * @internal
    */
-  readonly nodesOf?: { readonly clusterId: string; readonly origin: number } | undefined;
+  readonly knownAddresses?: Addresses | undefined;
 }
 
 /** The options of {@link Relevo.connect}. */

@@ -1,13 +1,29 @@
 /**
  * Where a client may connect: to its *endpoints*, and as a last resort to the *nodes*. It learns the nodes from each
- * proxy's `Welcome`. This class also remembers why each address has failed, for error messages.
+ * proxy's `Welcome`. The command shares one such object among all its connections to a cluster.
  *
  * A program may list nodes after its proxy. Such an address counts as an endpoint only until it turns out to be a node.
  * If only nodes come before it, it stays an endpoint, so a list of nodes works like a list of proxies.
  * An earlier address that has never greeted is judged by its port: it may be a replaced node, or another name of one.
  */
 import type { Welcome } from '#core/envelope/frames.js';
-import type { ClusterMark, SessionConfig } from './session-types.js';
+
+/** Tells a cluster from all others. The id alone does not, because all default clusters of one size share it. */
+export type ClusterMark = Pick<Welcome, 'clusterId' | 'origin'>;
+
+export function isNodeOf(
+  cluster: ClusterMark,
+  { nodeId, clusterId, origin = 0 }: Welcome,
+): boolean {
+  const isOwn = clusterId === cluster.clusterId && origin === cluster.origin && origin !== 0;
+  return isOwn && nodeId !== 0;
+}
+
+export interface AddressOptions {
+  /** The last resort until a proxy has named its nodes. They are trusted like the endpoints. */
+  readonly nodes?: readonly string[] | undefined;
+  readonly proxyOnly?: boolean | undefined;
+}
 
 const portOf = (address: string): string => address.slice(address.lastIndexOf(':') + 1);
 
@@ -19,20 +35,20 @@ export class Addresses {
   readonly #isNode = new Map<string, boolean>();
   readonly #nodePorts = new Set<string>();
   /** The cluster to which a learned node must belong. It is null until the client knows one. */
-  #cluster: ClusterMark | null;
+  #cluster: ClusterMark | null = null;
   /** The members by the last proxy, and by the last node. A node may be behind, so its list only adds addresses. */
   #membersByProxy: readonly string[];
   #membersByNode: readonly string[] = [];
-  #isRejected = false;
   #endpoints: readonly string[] = [];
   #nodes: readonly string[] = [];
-  readonly #failures = new Map<string, string>();
 
-  constructor({ endpoints, nodes = [], nodesOf }: SessionConfig, mayUseNodes: boolean) {
+  constructor(
+    endpoints: readonly string[],
+    { nodes = [], proxyOnly = false }: AddressOptions = {},
+  ) {
     this.#listed = [...new Set(endpoints)];
-    this.#mayUseNodes = mayUseNodes;
+    this.#mayUseNodes = !proxyOnly;
     this.#membersByProxy = nodes;
-    this.#cluster = nodesOf ?? null;
     this.#divide();
   }
 
@@ -43,11 +59,6 @@ export class Addresses {
 
   get nodes(): readonly string[] {
     return this.#nodes;
-  }
-
-  /** Whether the client may turn to a node if its endpoints fail. */
-  get hasLastResort(): boolean {
-    return this.#nodes.length > 0 && !this.#isRejected;
   }
 
   /** Learns from a `Welcome`. For a learned address, `checkNode` must have accepted it. */
@@ -63,7 +74,6 @@ export class Addresses {
       this.#membersByProxy = origin === undefined ? [] : members;
       this.#membersByNode = [];
     }
-    if (nodeId === 0) this.#isRejected = false;
     this.#divide();
   }
 
@@ -77,49 +87,15 @@ export class Addresses {
 
   /**
    * Returns why the client must send nothing to this node, or null. A learned address may lead to another cluster, as
-   * 127.0.0.1 does behind a tunnel. The id alone does not tell, because all default clusters of one size share it.
+   * 127.0.0.1 does behind a tunnel.
    */
-  checkNode(address: string, { nodeId, clusterId, origin = 0 }: Welcome): string | null {
-    if (this.#isRejected) return 'it is not used, because a proxy has rejected this client';
+  checkNode(address: string, welcome: Welcome): string | null {
     if (!this.#nodes.includes(address)) return 'it is no longer a member';
     const cluster = this.#cluster;
     if (cluster === null || this.#listed.includes(address)) return null;
-    const isOwn = clusterId === cluster.clusterId && origin === cluster.origin && origin !== 0;
-    return isOwn && nodeId !== 0
+    return isNodeOf(cluster, welcome)
       ? null
       : "it does not show that it is a node of the proxy's cluster";
-  }
-
-  /** A rejection outlasts the proxy that gave it. Otherwise a revoked client would only have to wait for a restart. */
-  onRejected(): void {
-    this.#isRejected = true;
-  }
-
-  onServed(): void {
-    this.#isRejected = false;
-  }
-
-  recordFailure(address: string, reason: string): void {
-    this.#failures.set(address, reason);
-  }
-
-  forgetFailure(address: string): void {
-    this.#failures.delete(address);
-  }
-
-  forgetFailures(): void {
-    this.#failures.clear();
-  }
-
-  /** Says why each of these addresses has failed. It is empty if none has. By default, the endpoints come first. */
-  describeFailures(addresses: readonly string[] = [...this.#endpoints, ...this.#nodes]): string {
-    const isObvious = this.#listed.length === 1 && this.#nodes.length === 0;
-    const texts = addresses.flatMap((address) => {
-      const reason = this.#failures.get(address);
-      if (reason === undefined) return [];
-      return isObvious || reason.includes(address) ? reason : `${address}: ${reason}`;
-    });
-    return texts.join(', and ');
   }
 
   #setRole(address: string, isNode: boolean): void {

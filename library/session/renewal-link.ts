@@ -8,7 +8,7 @@
  */
 import { METHODS } from '#core/api/methods.js';
 import { Outcome, type Reply, type Request, type Welcome } from '#core/envelope/frames.js';
-import type { ClusterMark } from './session-types.js';
+import type { ClusterMark } from './addresses.js';
 
 /** A renewal is late after this time, or after this part of its timeout. The rest is for dialling on a full line. */
 const LATE_MS_MAX = 1_000;

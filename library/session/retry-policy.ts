@@ -70,14 +70,14 @@ export function shouldFailOver(code: string): boolean {
   return code === 'stopping' || code === 'no-leader' || code === 'not-leader';
 }
 
-/** How well a proxy or node serves. A higher number is better. */
-export const Health = { gone: 0, cutOff: 1, serves: 2 } as const;
+/** How well a connection serves (`link-health.ts`). A higher number is better. */
+export const Health = { gone: 0, cutOff: 1, slow: 2, serves: 3 } as const;
 export type Health = (typeof Health)[keyof typeof Health];
 
 /** What the answer to a ping says about its sender. */
 export function healthOf({ outcome, code }: Reply): Health {
   if (outcome === Outcome.ok) return Health.serves;
-  return code === 'no-leader' ? Health.cutOff : Health.gone;
+  return code === 'no-leader' || code === 'not-leader' ? Health.cutOff : Health.gone;
 }
 
 /** Whether a proxy refuses to serve from its nodes on purpose. The client must not go around it. */
@@ -85,8 +85,10 @@ export function isRejection({ code }: Reply): boolean {
   return code === 'two-clusters' || code === 'writes-lost';
 }
 
+export type Backoff = Pick<SessionConfig, 'retryMsMin' | 'retryMsMax'>;
+
 /** Returns the pause before a retry, which doubles with each earlier retry up to the configured limit. */
-export function backoffMs({ retryMsMin, retryMsMax }: SessionConfig, retries: number): number {
+export function backoffMs({ retryMsMin, retryMsMax }: Backoff, retries: number): number {
   return Math.min(retryMsMax, retryMsMin * 2 ** retries);
 }
 

@@ -1,154 +1,106 @@
 /** Tests the failover between two proxies in front of etcd. Only the proxy that got a write can deduplicate it. */
-import {
-  emptyReply,
-  failure,
-  NO_BYTES,
-  Outcome,
-  RequestKind,
-  type Request,
-} from '#core/envelope/frames.js';
-import { ClientSession, SESSION_DEFAULTS } from './session.js';
+import { Outcome, RequestKind, type Request } from '#core/envelope/frames.js';
+import { Bench } from '../testing/bench.js';
 
-const WELCOME = {
-  protocol: 1,
-  clusterId: 'etcd',
-  name: 'proxy',
-  nodeId: 0,
-  requestsMax: 0,
-  bytesMax: 0,
-  sessionTimeoutMs: 0,
-  release: '',
-  hasLocalSessions: true,
-};
+const LOCAL = { hasLocalSessions: true };
 const STEP_MS = 50;
-const FIRST_PROXY = 'first';
-const SECOND_PROXY = 'second';
-/** The values of `REDIALS_MAX` in dialer.ts and `BOUND_PEER_GRACE_MS` in failover.ts. */
+/** The values of `REDIALS_MAX` in peer-search.ts and `BOUND_PEER_GRACE_MS` in link-health.ts. */
 const REDIALS_MAX = 5;
 const GRACE_SECONDS = 5;
 
-function withCallInFlight(kind: RequestKind) {
-  const dialled: string[] = [];
-  const sent: Request[] = [];
-  const ignore = (): void => undefined;
-  const session = new ClientSession(
-    { ...SESSION_DEFAULTS, endpoints: [FIRST_PROXY, SECOND_PROXY] },
-    {
-      dial: (endpoint) => void dialled.push(endpoint),
-      send: (requests) => void sent.push(...requests),
-      hangUp: ignore,
-      settle: ignore,
-      closed: ignore,
-    },
-  );
-  const call = {
-    callId: 1,
-    kind,
-    method: 1,
-    payload: NO_BYTES,
-    timeoutMs: 0,
-    minRevision: 0,
-    requestId: null,
-  };
-  session.handle({ type: 'calls', calls: [call] }, 0);
-  session.handle({ type: 'connected', welcome: WELCOME }, 0);
-  const opens = sent.filter((request) => request.kind === RequestKind.openSession);
-  session.handle(
-    {
-      type: 'replies',
-      replies: opens.map(({ id }) => ({ ...emptyReply(id, Outcome.ok), session: 7 })),
-    },
-    0,
-  );
-  return { session, dialled, sent, call };
+function withCallInFlight(kind: RequestKind): Bench {
+  const bench = new Bench({ endpoints: 2 });
+  bench.read(1, kind);
+  bench.connected(LOCAL);
+  if (kind === RequestKind.write) bench.reply(bench.take()[0], { session: 7 });
+  return bench;
 }
+
+const endpointOf = ({ session }: Bench): string | undefined => session.search.link?.address;
+
+/** The first proxy answers each ping with `pong`, and the second serves. Returns the whole seconds until the change. */
+function secondsUntilChange(bench: Bench, pong: object, msMax = 20_000): number {
+  const beganAt = bench.now;
+  for (let greeted = bench.dials.length; bench.now < beganAt + msMax;) {
+    for (const request of bench.take())
+      if (request.kind === RequestKind.ping) bench.reply(request, pong);
+    for (; greeted < bench.dials.length; greeted++)
+      bench.connected(LOCAL, bench.dials.at(-1) === 0 ? pong : {});
+    if (endpointOf(bench) !== 'endpoint-0') break;
+    bench.pass(STEP_MS);
+  }
+  return Math.floor((bench.now - beganAt) / 1_000);
+}
+
+const ISOLATED = { outcome: Outcome.notDone, code: 'no-leader' };
 
 test('with a write in flight, the client redials the same proxy five times, and then fails over', () => {
-  const { session, dialled } = withCallInFlight(RequestKind.write);
+  const bench = withCallInFlight(RequestKind.write);
   for (let resets = 0; resets <= REDIALS_MAX; resets++) {
-    session.handle({ type: 'lost', reason: 'reset', rejected: false }, 0);
-    session.handle({ type: 'connected', welcome: WELCOME }, 0);
+    bench.lost();
+    bench.connected(LOCAL);
   }
-  const redials = Array<string>(REDIALS_MAX).fill(FIRST_PROXY);
-  expect(dialled).toEqual([FIRST_PROXY, ...redials, SECOND_PROXY]);
+  expect(bench.dials).toEqual([0, ...Array<number>(REDIALS_MAX).fill(0), 1]);
 });
 
-/** Answers each ping as an isolated proxy does, until the client dials again or `until` comes. Returns that time. */
-function isolate(client: ReturnType<typeof withCallInFlight>, from: number, until: number): number {
-  const { session, dialled, sent } = client;
-  const dials = dialled.length;
-  let now = from;
-  for (; dialled.length === dials && now < until; now += STEP_MS) {
-    session.handle({ type: 'tick' }, now);
-    const pings = sent.splice(0).filter((request) => request.kind === RequestKind.ping);
-    session.handle(
-      {
-        type: 'replies',
-        replies: pings.map(({ id }) => failure(id, Outcome.notDone, 'no-leader', '')),
-      },
-      now,
-    );
-  }
-  return now;
-}
+test('with a write in flight, a silent connection is replaced by one to the same proxy, at once', () => {
+  const bench = withCallInFlight(RequestKind.write);
+  const [write] = bench.take();
+  bench.pass(600);
+  bench.take();
+  bench.connected(LOCAL);
+  expect([bench.dials, bench.take()]).toMatchObject([[0, 0], [{ sequence: write?.sequence }]]);
+});
 
 test.each([
   ['write', GRACE_SECONDS],
   ['leaderRead', 0],
 ] as const)('a %s fails over from an isolated proxy after %i s', (kind, seconds) => {
-  const client = withCallInFlight(RequestKind[kind]);
-  const now = isolate(client, 0, 20_000);
-  expect(client.dialled).toEqual([FIRST_PROXY, SECOND_PROXY]);
-  expect(Math.floor(now / 1_000)).toBe(seconds);
+  const bench = withCallInFlight(RequestKind[kind]);
+  expect([secondsUntilChange(bench, ISOLATED), endpointOf(bench)]).toEqual([seconds, 'endpoint-1']);
 });
 
-test('a new connection gets the whole grace period', () => {
-  const client = withCallInFlight(RequestKind.write);
-  const resetAt = isolate(client, 0, 3_000);
-  client.session.handle({ type: 'lost', reason: 'reset', rejected: false }, resetAt);
-  client.session.handle({ type: 'connected', welcome: WELCOME }, resetAt);
-
-  const now = isolate(client, resetAt, 20_000);
-  expect(Math.floor((now - resetAt) / 1_000)).toBe(GRACE_SECONDS);
+test('a client stays with a proxy that recovers within the grace period', () => {
+  const bench = withCallInFlight(RequestKind.write);
+  secondsUntilChange(bench, ISOLATED, 3_000);
+  expect(secondsUntilChange(bench, {}, 4_000)).toBe(4);
+  expect(bench.session.search.openLinks).toEqual([1]);
 });
 
 describe.each(['stopping', 'not-leader'] as const)('if a read gets %s during a write', (code) => {
-  function withRefusedRead(timeoutMs: number) {
-    const { session, dialled, sent, call } = withCallInFlight(RequestKind.write);
-    session.handle(
-      { type: 'calls', calls: [{ ...call, callId: 2, kind: RequestKind.leaderRead, timeoutMs }] },
-      0,
-    );
-    const [write, read] = sent.splice(0).slice(-2) as [Request, Request];
-    session.handle({ type: 'replies', replies: [failure(read.id, Outcome.notDone, code, '')] }, 0);
-    return { session, dialled, sent, call, write };
+  const refusal = { outcome: Outcome.notDone, code };
+
+  function withRefusedRead(timeoutMs: number): { bench: Bench; write: Request | undefined } {
+    const bench = withCallInFlight(RequestKind.write);
+    const call = { callId: 2, kind: RequestKind.leaderRead, method: 1, payload: Uint8Array.of() };
+    bench.handle({
+      type: 'calls',
+      calls: [{ ...call, timeoutMs, minRevision: 0, requestId: null }],
+    });
+    const [write, read] = bench.take();
+    bench.reply(read, refusal);
+    bench.connected(LOCAL, refusal);
+    bench.connected(LOCAL);
+    return { bench, write };
   }
 
-  test('the client sends no more calls, and fails over when the write is answered', () => {
-    const { session, dialled, sent, call, write } = withRefusedRead(SESSION_DEFAULTS.timeoutMs);
-    session.handle({ type: 'calls', calls: [{ ...call, callId: 3 }] }, STEP_MS);
-    expect(dialled).toEqual([FIRST_PROXY]);
-    expect(sent).toEqual([]);
-    session.handle({ type: 'replies', replies: [emptyReply(write.id, Outcome.ok)] }, STEP_MS);
-    session.handle({ type: 'tick' }, 4 * STEP_MS);
-    expect(dialled).toEqual([FIRST_PROXY, SECOND_PROXY]);
+  test('the client sends no more calls, until the write is answered', () => {
+    const { bench, write } = withRefusedRead(30_000);
+    bench.write(3);
+    expect([endpointOf(bench), bench.take()]).toEqual(['endpoint-0', []]);
+    bench.reply(write);
+    // A successful write shows that the proxy has found its leader again.
+    expect(endpointOf(bench)).toBe(code === 'stopping' ? 'endpoint-1' : 'endpoint-0');
   });
 
   test.each([
     { limit: 'half of the timeout of the read', timeoutMs: 4_000, seconds: 2 },
     { limit: 'the grace period', timeoutMs: 60_000, seconds: GRACE_SECONDS },
   ])('the failover waits at most for $limit', ({ timeoutMs, seconds }) => {
-    const { session, dialled, sent } = withRefusedRead(timeoutMs);
-    let now = 0;
-    for (let ticks = 0; dialled.length === 1 && ticks < 1_000; ticks++) {
-      now = session.deadline();
-      session.handle({ type: 'tick' }, now);
-      session.handle(
-        { type: 'replies', replies: sent.splice(0).map(({ id }) => emptyReply(id, Outcome.ok)) },
-        now,
-      );
-    }
-    expect(dialled).toEqual([FIRST_PROXY, SECOND_PROXY]);
-    expect(Math.floor(now / 1_000)).toBe(seconds);
+    const { bench } = withRefusedRead(timeoutMs);
+    expect([secondsUntilChange(bench, refusal), endpointOf(bench)]).toEqual([
+      seconds,
+      'endpoint-1',
+    ]);
   });
 });

@@ -11,19 +11,10 @@ import {
   type RequestKind,
   type Welcome,
 } from '#core/envelope/frames.js';
-
-/** Tells a cluster from all others, also from one with the same id. */
-export interface ClusterMark {
-  readonly clusterId: string;
-  readonly origin: number;
-}
+import type { Addresses } from './addresses.js';
 
 export interface SessionConfig {
-  /** The addresses that the program has listed. There is at least one. */
-  readonly endpoints: readonly string[];
-  /** The last resort until a proxy has named its nodes. Without `nodesOf`, they are trusted like the endpoints. */
-  readonly nodes?: readonly string[] | undefined;
-  readonly nodesOf?: ClusterMark | undefined;
+  readonly addresses: Addresses;
   /** The default timeout of a call. */
   readonly timeoutMs: number;
   /**
@@ -41,7 +32,7 @@ export interface SessionConfig {
   readonly seed: number;
 }
 
-export const SESSION_DEFAULTS: Omit<SessionConfig, 'endpoints'> = Object.freeze({
+export const SESSION_DEFAULTS: Omit<SessionConfig, 'addresses'> = Object.freeze({
   timeoutMs: 30_000,
   windowMax: UNANSWERED_WRITES_MAX,
   callsMax: 100_000,
@@ -93,6 +84,10 @@ export interface NewCall extends EncodedRequest {
   readonly streams?: boolean;
 }
 
+/** The id of a ping on a connection. The ids of calls begin at 1. */
+export const PING_ID = 0;
+export const NO_ANSWER = 'the server did not answer';
+
 export type LinkEvent =
   | { readonly type: 'connected'; readonly welcome: Welcome }
   /** The origin or the nodes have changed. */
@@ -118,8 +113,8 @@ export type SessionEvent =
   | { readonly type: 'ask-progress'; readonly callId: number }
   /** Fails the call now. As after a timeout, a write may still be applied. */
   | { readonly type: 'cancel'; readonly callId: number }
-  | LinkEvent
-  | { readonly type: 'spare'; readonly event: LinkEvent }
+  /** The session ignores the events of a connection that it has hung up. */
+  | { readonly type: 'link'; readonly id: number; readonly event: LinkEvent }
   /** Refuses new calls, waits for the pending ones, ends the session and the connection, and calls `closed()`. */
   | { readonly type: 'close' }
   /** Ends only the open watches, as `close` would. */
@@ -127,22 +122,16 @@ export type SessionEvent =
   /** Cancels all pending calls, and closes the connection. */
   | { readonly type: 'abort' };
 
-/** A second connection, which works like the first. Its events come as `spare`. */
-export interface SpareLink extends Pick<SessionPorts, 'dial' | 'send'> {
-  /** It is also called after `lost`. */
-  hangUp(): void;
-  /** Makes it the first connection, of which there is none at that moment. */
-  promote(): void;
+/** Several connections may be open at once. Each has an id, which is never used again. */
+export interface LinkPorts {
+  /** Connects. The event `connected` or `lost` follows. */
+  dial(id: number, address: string): void;
+  /** Closes the connection, or ends the attempt. It is also called after `lost`. */
+  hangUp(id: number): void;
+  send(id: number, requests: Request[]): void;
 }
 
-export interface SessionPorts {
-  /** Connects. The event `connected` or `lost` follows. Never called while there is a connection. */
-  dial(address: string): void;
-  /** Closes the connection, or ends the attempt. No event follows for that connection, not even `lost`. */
-  hangUp(): void;
-  send(requests: Request[]): void;
-  /** Without it, the client never turns to the nodes behind its proxies. */
-  readonly spare?: SpareLink | undefined;
+export interface SessionPorts extends LinkPorts {
   /**
    * A message of a long answer, but not the last one. Number 0 starts the answer, or starts it again: all earlier
    * messages must be discarded. The event `taken` must follow for each message. Without that event, flow control stops

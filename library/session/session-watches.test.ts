@@ -64,7 +64,7 @@ describe('watches', () => {
     bench.reply(first, message(0, 100));
     const overloaded = { outcome: Outcome.notDone, code: 'overloaded' };
     bench.reply(first, overloaded);
-    bench.pass(1_000);
+    bench.pass(100);
     expect(bench.take()).toMatchObject([{ position: new Uint8Array([100]) }]);
     bench.reply(watch(bench, 2), overloaded);
     expect([bench.outcome(1), bench.outcome(2)]).toEqual(['pending', 'not-done overloaded']);

@@ -65,7 +65,7 @@ describe('the session', () => {
     bench.reply(keepAlive);
     bench.pass(15_000);
     bench.write(1);
-    bench.take();
+    bench.reply(bench.take()[0]);
     bench.pass(10_000);
     expect(bench.take()).toEqual([]);
   });
@@ -157,7 +157,10 @@ describe('the session', () => {
     const [read] = bench.take();
     bench.write(2, 0, ONCE);
     bench.reply(read, { outcome: Outcome.notDone, code: 'stopping', message: 'why; try again' });
-    expect(bench.settled.get(2)).toMatchObject({ outcome: 'unknown', message: 'why' });
+    bench.connected();
+    bench.pass(500);
+    const message = 'the client has changed to a new connection to endpoint-1';
+    expect(bench.settled.get(2)).toMatchObject({ outcome: 'unknown', message });
   });
 
   test('if a node has no leader, opening it is retried after a backoff', () => {
@@ -206,10 +209,12 @@ describe('failover', () => {
     bench.pass(70);
     expect(bench.dials).toEqual([1, 2, 0, 1]);
     for (let attempt = 0; attempt < 40; attempt += 1) {
+      const [dials, lostAt] = [bench.dials.length, bench.now];
       bench.lost();
-      bench.pass(630);
+      while (bench.dials.length === dials) bench.pass(1);
+      expect(bench.now - lostAt).toBeLessThan(630);
     }
-    expect(bench.dials).toHaveLength(44);
+    expect(bench.now - 5_000).toBeGreaterThan(4_000);
   });
 
   test('late replies of a lost connection are ignored', () => {
@@ -226,8 +231,8 @@ describe('failover', () => {
     const bench = new Bench({ endpoints: 2 }).open();
     bench.write(1);
     bench.reply(bench.take()[0], { outcome: Outcome.notDone, code: 'stopping' });
-    expect([bench.hangUps, bench.dials]).toEqual([1, [0, 1]]);
     bench.connected();
+    expect([bench.hangUps, bench.dials]).toEqual([1, [0, 1]]);
     expect(numbers(bench.take())).toEqual([[70, 2]]);
   });
 
@@ -330,8 +335,8 @@ describe('outcomes', () => {
 
   test('a write with a given request id is sent with it, and counts as possibly applied', () => {
     const bench = new Bench();
-    bench.connected();
     bench.write(1, 100, { session: 33, sequence: 8 });
+    bench.connected();
     const [repeated] = bench.take();
     expect(repeated).toMatchObject({ session: 33, sequence: 8, lowestAwaited: 1 });
     bench.reply(repeated, { outcome: Outcome.refused, code: 'session-expired' });

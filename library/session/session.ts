@@ -5,7 +5,7 @@
  * At the first write it opens a session in the replicated state (Raft dissertation, section 6.3). It numbers the
  * writes, and after a failover it retries unanswered writes under the same number, by which the nodes deduplicate them.
  * So an acknowledged write happens exactly once, and any other write at most once. Long answers resume after their last
- * message. `failover.ts` decides when to leave a peer, and `fallback.ts` when to go on without a proxy.
+ * message. `peer-search.ts` decides which connection it uses.
  *
  * A call is *settled* when it has its final result, and *in flight* while it has an `attemptId`. It has four states:
  *
@@ -17,18 +17,17 @@
  * | done     | yes     | no        |                       |                                                  |
  */
 import { NO_SESSION } from '#core/api/sessions.js';
-import { Outcome, RequestKind, type Reply, type Welcome } from '#core/envelope/frames.js';
+import { Outcome, RequestKind, type Reply } from '#core/envelope/frames.js';
 import { needsLogin } from '#core/envelope/refusals.js';
 import { OutgoingCalls } from '#core/envelope/outgoing-calls.js';
 import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
 import { byArrival, PendingCall } from './pending-call.js';
-import { Addresses } from './addresses.js';
-import { Dialer, NO_ANSWER } from './dialer.js';
-import { Failover, PING_ID } from './failover.js';
-import { Fallback } from './fallback.js';
+import { LinkHealth } from './link-health.js';
+import { PeerSearch, type Connection } from './peer-search.js';
 import { LostWrites } from './lost-writes.js';
 import {
   backoffMs,
+  isRejection,
   shouldRetry,
   shouldRetryWatch,
   shouldWaitForRoom,
@@ -38,6 +37,7 @@ import {
 } from './retry-policy.js';
 import { SESSION_RULES, type SessionRules } from './session-rules.js';
 import {
+  PING_ID,
   type LinkEvent,
   type NewCall,
   type SessionConfig,
@@ -57,11 +57,14 @@ import { WriteSession } from './write-session.js';
 const EXPIRY_SCAN_MS_MIN = 5;
 /** How long the server may take to close the session when all calls are done. */
 const CLOSE_TIMEOUT_MS = 1_000;
-/** How long a change to the spare link waits for the answers to writes that can't be retried. */
-const CHANGE_DELAY_MS_MAX = 500;
 
 export { SESSION_RULES, type SessionRules } from './session-rules.js';
 export { ONCE, SESSION_DEFAULTS, type Settlement } from './session-types.js';
+
+export type SearchView = Pick<
+  PeerSearch,
+  'link' | 'hasEverConnected' | 'openLinks' | 'rejection' | 'describeFailures'
+>;
 
 type Phase =
   | { readonly kind: 'open' }
@@ -75,11 +78,8 @@ export class ClientSession {
   readonly #config: SessionConfig;
   readonly #ports: SessionPorts;
   readonly #rules: SessionRules;
-  readonly #addresses: Addresses;
-  readonly #dialer: Dialer;
-  readonly #failover: Failover;
-  /** It is null if the client must stay with its endpoints. */
-  readonly #fallback: Fallback | null;
+  readonly #search: PeerSearch;
+  readonly #health: LinkHealth;
   /** The calls in flight. A settled call stays there until its answer arrives, because it still uses the limits. */
   readonly #outgoing = new OutgoingCalls<PendingCall>();
   readonly #writeSession: WriteSession;
@@ -97,18 +97,16 @@ export class ClientSession {
     this.#config = config;
     this.#ports = ports;
     this.#rules = rules;
-    const addresses = new Addresses(config, ports.spare !== undefined);
-    const dialer = new Dialer(config, ports, addresses);
     const writeSession = new WriteSession(config.windowMax, config.sessionTimeoutMs, rules);
-    this.#settlements = new Settlements({ outgoing: this.#outgoing, writeSession, dialer, ports });
+    this.#settlements = new Settlements({
+      outgoing: this.#outgoing,
+      writeSession,
+      connectionStatus: () => this.connectionStatus,
+      ports,
+    });
     this.#calls = this.#settlements.unsettled;
-    const failover = new Failover(config, addresses, dialer, this.#outgoing, this.#calls);
-    this.#addresses = addresses;
-    this.#dialer = dialer;
-    this.#failover = failover;
-    this.#fallback = ports.spare
-      ? new Fallback(ports.spare, addresses, dialer, failover, config.seed)
-      : null;
+    this.#health = new LinkHealth(this.#outgoing, this.#lostWrites);
+    this.#search = new PeerSearch(config, config.addresses, ports, this.#health);
     this.#writeSession = writeSession;
     this.#queue = new SendQueue(config, this.#outgoing, this.#writeSession, this.#lostWrites);
   }
@@ -116,14 +114,12 @@ export class ClientSession {
   /** Handles one event. `now` is the time in milliseconds, from any monotonic clock. */
   handle(event: SessionEvent, now: number): void {
     if (this.#phase.kind === 'closed' && event.type !== 'calls') return;
-    this.#failover.beforeEvent(now - this.#lastEventAt, now);
+    this.#health.beforeEvent(now - this.#lastEventAt, now);
     this.#lastEventAt = now;
 
     this.#dispatch(event, now);
 
-    this.#failOverIfDue(now);
     if (now >= this.#earliestDeadline) this.#expireCalls(now);
-    if (now >= this.#failover.replyDeadline()) this.#onReplyTimeout(now);
     this.#advanceConnection(now);
     this.#settlements.deliver();
   }
@@ -131,13 +127,14 @@ export class ClientSession {
   #dispatch(event: SessionEvent, now: number): void {
     switch (event.type) {
       case 'tick':
-        this.#checkPeer(now);
+        this.#health.tick(now);
+        this.#search.tick(now);
         break;
       case 'woke':
-        this.#resetAfterIdle(now);
+        this.#resetAfterIdle();
         break;
       case 'connect':
-        if (this.#dialer.phase === 'idle') this.#dialer.dial(now);
+        this.#search.start();
         break;
       case 'calls':
         for (const call of event.calls) this.#addCall(call, now);
@@ -151,23 +148,9 @@ export class ClientSession {
       case 'cancel':
         this.#cancel(event.callId);
         break;
-      case 'connected':
-        this.#onGreeted(event.welcome, now);
-        break;
-      case 'updated':
-        this.#learn(event.welcome);
-        break;
-      case 'lost':
-        this.#onLinkEnded(event.reason, event.rejected, now);
-        break;
-      case 'spare':
-        this.#onSpareEvent(event.event, now);
-        break;
-      case 'replies':
-        this.#receiveReplies(event.replies, now);
-        break;
-      case 'receiving':
-        this.#failover.onReceiving(now);
+      case 'link':
+        if (event.id === this.#search.link?.id) this.#onLinkEvent(event.event, now);
+        else this.#search.handle(event.id, event.event, now);
         break;
       case 'close':
         if (this.#phase.kind === 'open') this.#phase = { kind: 'draining' };
@@ -185,17 +168,14 @@ export class ClientSession {
 
   /** The state of the connection, as a sentence for an error message. */
   get connectionStatus(): string {
-    return this.#dialer.status;
+    const failures = this.#search.describeFailures();
+    if (this.#search.link !== null)
+      return `The connection is open.${failures === '' ? '' : ` Other attempts failed: ${failures}.`}`;
+    return failures === '' ? 'There is no connection yet.' : `There is no connection: ${failures}.`;
   }
 
-  /** The endpoints, the nodes that the client knows, and why they have failed. */
-  get addresses(): Pick<Addresses, 'endpoints' | 'nodes' | 'describeFailures'> {
-    return this.#addresses;
-  }
-
-  /** Whether the client is connected to a node instead of its endpoints. */
-  get isAtLastResort(): boolean {
-    return this.#dialer.isAtLastResort;
+  get search(): SearchView {
+    return this.#search;
   }
 
   /** Returns when the next `tick` is due at the latest, or Infinity if none is needed before the next event. */
@@ -203,21 +183,11 @@ export class ClientSession {
     if (this.#phase.kind === 'closed') return Infinity;
     return Math.min(
       this.#earliestDeadline,
-      this.#connectionDueAt(),
-      this.#fallback?.dueAt ?? Infinity,
-      this.#failover.pingAt(),
-      this.#failover.replyDeadline(),
+      this.#sendOrChangeAt(),
+      this.#search.dueAt,
+      this.#health.dueAt,
       this.#phase.kind === 'closing' ? this.#phase.deadline : Infinity,
     );
-  }
-
-  /** Whether a connection is open, or is being dialled. */
-  get hasConnection(): boolean {
-    return this.#dialer.phase === 'up' || this.#dialer.phase === 'dialing';
-  }
-
-  get hasEverConnected(): boolean {
-    return this.#dialer.hasEverConnected;
   }
 
   checkInvariants(): void {
@@ -235,8 +205,7 @@ export class ClientSession {
       checkEqual('a call knows its attempt', call.attemptId, id);
     for (const call of sent) if (!call.isWrite) call.checkCredit();
 
-    const isUnused = inFlight.length === 0 && this.#failover.pending === null;
-    check('calls and failovers end with their connection', this.#dialer.phase === 'up' || isUnused);
+    check('calls end with their connection', this.#search.link !== null || inFlight.length === 0);
     if (this.#phase.kind !== 'open')
       checkEqual(
         'a client drains until its last call ends',
@@ -258,13 +227,10 @@ export class ClientSession {
     );
   }
 
-  /** Returns when to continue dialling, to fail over, or to send. */
-  #connectionDueAt(): number {
-    if (this.#dialer.phase === 'pausing' && this.#fallback?.isGreetingNode) return Infinity;
-    if (this.#dialer.phase !== 'up') return this.#dialer.dueAt;
-    const found = this.#fallback?.found;
-    if (found) return found.foundAt + CHANGE_DELAY_MS_MAX;
-    if (this.#failover.pending !== null) return this.#failover.pending.dueAt;
+  #sendOrChangeAt(): number {
+    const { link, found } = this.#search;
+    if (link === null) return Infinity;
+    if (found !== null) return this.#health.changeAt(found, this.#calls);
     return this.#queue.nextSendAt(this.#lastEventAt, this.#phase.kind === 'open');
   }
 
@@ -287,7 +253,7 @@ export class ClientSession {
     } else {
       this.#settlements.add(call);
       this.#queue.add(call);
-      this.#failover.limitDelayFor(call, now);
+      this.#search.start();
       if (deadline < this.#earliestDeadline) this.#earliestDeadline = deadline;
     }
   }
@@ -327,71 +293,58 @@ export class ClientSession {
     if (credit > 0) this.#outgoing.grant(call.attemptId, credit);
   }
 
-  #learn(welcome: Welcome): void {
-    this.#lostWrites.learn(welcome);
-    if (this.#dialer.isAtLastResort) this.#addresses.learnFromNode(welcome);
-    else this.#addresses.learn(this.#dialer.address, welcome);
-  }
-
-  #onGreeted(welcome: Welcome, now: number): void {
-    this.#learn(welcome);
-    const isEndpoint = this.#addresses.endpoints.includes(this.#dialer.address);
-    if (isEndpoint || this.#dialer.isAtLastResort) this.#onConnected(welcome, now);
-    else this.#disconnect('it is a node, and so only the last resort', now);
-  }
-
-  #onConnected(welcome: Welcome, now: number): void {
-    if (!this.#dialer.isAtLastResort) {
-      this.#fallback?.onEndpointConnected();
-      this.#addresses.forgetFailures();
+  #onLinkEvent(event: LinkEvent, now: number): void {
+    switch (event.type) {
+      case 'connected':
+      case 'updated':
+        this.#lostWrites.learn(event.welcome);
+        this.#search.learn(event.welcome);
+        break;
+      case 'lost':
+        this.#disconnect(event.reason, event.rejected);
+        break;
+      case 'replies':
+        this.#receiveReplies(event.replies, now);
+        break;
+      case 'receiving':
+        this.#health.onReceiving(now);
+        break;
     }
-    this.#failover.onConnected(now);
-    this.#dialer.onConnected(welcome);
+  }
+
+  #advanceSearch(now: number): void {
+    const search = this.#search;
+    if (search.objection !== null) this.#disconnect(search.objection);
+    const isAlone = search.link === null && this.#config.addresses.endpoints.length === 1;
+    if (isAlone && search.rejection !== null) this.#onRejected(search.rejection);
+    if (this.#phase.kind !== 'open' && this.#calls.size === 0) search.stop();
+
+    search.advance(now);
+    const { found } = search;
+    if (found === null || now < this.#health.changeAt(found, this.#calls)) return;
+    this.#changeTo(found, now);
+    search.advance(now);
+  }
+
+  #changeTo(link: Connection, now: number): void {
+    const { address, welcome } = link;
+    this.#takeBackCalls(`the client has changed to a new connection to ${address}`);
+    this.#search.change(link);
+    this.#health.onConnected(link, now);
+    this.#lostWrites.learn(welcome);
     this.#outgoing.connected(welcome);
     this.#writeSession.setIdleTimeout(welcome.sessionTimeoutMs);
     // All postponed calls are tried immediately.
     this.#queue.requeueDue(Infinity);
   }
 
-  #onLinkEnded(reason: string, rejected: boolean, now: number): void {
-    const { endpoints } = this.#addresses;
-    const hasEndpointRejected = rejected && endpoints.includes(this.#dialer.address);
-    this.#onLost(reason, now, /* pauseMs */ 0, this.#failover.isBoundToPeer());
-    if (!hasEndpointRejected) return;
-    this.#addresses.onRejected();
-    if (endpoints.length === 1) this.#onRejected(reason);
-  }
-
-  #onSpareEvent(event: LinkEvent, now: number): void {
-    this.#fallback?.handle(event, now);
-    const objection = this.#fallback?.objection ?? null;
-    if (objection !== null) this.#disconnect(objection, now);
-  }
-
-  /** Changes to the peer that the search has found. Until then, the session sends no more calls. */
-  #advanceFallback(fallback: Fallback, needsConnection: boolean, now: number): void {
-    const maySearch = this.#dialer.phase !== 'idle' && !this.#lostWrites.isFound;
-    fallback.advance(needsConnection && maySearch, now);
-    const { found } = fallback;
-    if (found === null) return;
-    const mayWait = now < found.foundAt + CHANGE_DELAY_MS_MAX;
-    if (mayWait && this.#outgoing.open.some((call) => call.isUnsafeToRetry)) return;
-
-    this.#dialer.disconnect();
-    this.#takeBackCalls(`the client has moved to ${found.address}`);
-    fallback.promote(found, now);
-    this.#dialer.adopt(found.address);
-    this.#onGreeted(found.welcome, now);
-  }
-
-  #onLost(reason: string, now: number, pauseMs: number, prefersSamePeer: boolean): void {
-    this.#dialer.onLost(reason, now, pauseMs, prefersSamePeer);
+  #disconnect(reason: string, rejected = false): void {
+    this.#search.drop(reason, rejected);
     this.#takeBackCalls(reason);
   }
 
   /** Queues the calls in flight again, because their connection has ended. */
   #takeBackCalls(reason: string): void {
-    this.#failover.onLost();
     const retries: PendingCall[] = [];
     for (const call of this.#outgoing.takeAll().sort(byArrival)) {
       call.endAttempt(Outcome.unknown);
@@ -417,7 +370,7 @@ export class ClientSession {
         reason,
       );
     }
-    this.#dialer.becomeIdle();
+    this.#search.stop();
   }
 
   #abort(): void {
@@ -432,29 +385,28 @@ export class ClientSession {
     let hasCallReply = false;
     let hasQuorum = false;
     for (const reply of replies) {
-      if (reply.outcome !== Outcome.ok) this.#failover.onFailure(reply);
-      if (reply.id === PING_ID) {
-        this.#failover.onPong(reply, now);
-        continue;
-      }
+      this.#health.onReply(reply, now);
+      if (isRejection(reply)) this.#search.onRejected();
+      if (reply.id === PING_ID) continue;
       hasCallReply = true;
       const call = this.#outgoing.open.get(reply.id);
       if (call === undefined) continue;
-      if (this.#leaveIfWritesAreLost(call, reply, now)) return;
+      if (this.#leaveIfWritesAreLost(call, reply)) return;
       hasQuorum ||= provesQuorum(call, reply);
       this.#receiveReply(call, reply, now);
     }
 
-    if (hasCallReply) this.#failover.onCallReplies(hasQuorum, now);
+    if (hasCallReply) this.#health.onCallReplies(hasQuorum, now);
+    if (hasQuorum) this.#search.onCallSucceeded();
   }
 
-  #leaveIfWritesAreLost(call: PendingCall, reply: Reply, now: number): boolean {
+  #leaveIfWritesAreLost(call: PendingCall, reply: Reply): boolean {
     if (reply.outcome !== Outcome.ok) return false;
-    const loss = this.#lostWrites.record(call, reply, this.#dialer.isAtLastResort);
+    const loss = this.#lostWrites.record(call, reply, this.#search.link?.isLastResort === true);
     if (loss === null) return false;
     if (this.#lostWrites.isFound && !call.isSettled)
       this.#settlements.fail(call, 'refused', 'writes-lost', loss);
-    this.#disconnect(loss, now);
+    this.#disconnect(loss);
     return true;
   }
 
@@ -529,9 +481,9 @@ export class ClientSession {
   #retryOrFail(call: PendingCall, reply: Reply, now: number): void {
     const isRetryable =
       shouldRetryWatch(call, reply) ||
-      (!call.isUnsafeToRetry && shouldRetry(reply, this.#dialer.peerIsNode));
+      (!call.isUnsafeToRetry && shouldRetry(reply, this.#peerIsNode()));
     if (isRetryable) {
-      this.#scheduleRetry(call, reply, now);
+      this.#queue.postpone(call, this.#retryAt(call, now));
     } else if (shouldWaitForRoom(call, reply) && this.#retryAt(call, now) < call.deadline) {
       this.#queue.waitForRoom(call, this.#retryAt(call, now));
     } else if (reply.code === 'session-expired' && call.isWrite) {
@@ -541,37 +493,13 @@ export class ClientSession {
     }
   }
 
-  /** Retries the call after a backoff, at another peer if that may help. */
-  #scheduleRetry(call: PendingCall, reply: Reply, now: number): void {
-    this.#queue.postpone(call, this.#retryAt(call, now));
-    this.#failover.onRetryableFailure(reply, now);
+  /** A proxy reports the node id 0. */
+  #peerIsNode(): boolean {
+    return this.#search.link?.welcome.nodeId !== 0;
   }
 
   #retryAt({ attempts }: PendingCall, now: number): number {
     return now + backoffMs(this.#config, attempts - 1);
-  }
-
-  #failOverIfDue(now: number): void {
-    const due = this.#failover.takeIfDue(now);
-    if (due !== null && this.#dialer.phase === 'up') this.#disconnect(due.reason, now, due.pauseMs);
-  }
-
-  /** Fails over if a dial or ping has timed out. It runs only at a tick, when the sockets have just been read. */
-  #checkPeer(now: number): void {
-    this.#fallback?.tick(now);
-    const hasTimedOut = this.#failover.checkTimeout(now);
-    if (hasTimedOut)
-      this.#disconnect(NO_ANSWER, now, /* pauseMs */ 0, this.#failover.isBoundToPeer());
-  }
-
-  #disconnect(reason: string, now: number, pauseMs = 0, prefersSamePeer = false): void {
-    this.#dialer.disconnect();
-    this.#onLost(reason, now, pauseMs, prefersSamePeer);
-  }
-
-  #onReplyTimeout(now: number): void {
-    this.#dialer.doubleReplyTimeout();
-    this.#disconnect(NO_ANSWER, now);
   }
 
   /**
@@ -586,9 +514,8 @@ export class ClientSession {
   #receiveOpenReply(opening: PendingCall, reply: Reply, now: number): void {
     if (reply.outcome === Outcome.ok) {
       this.#writeSession.onOpened(reply.session, opening);
-    } else if (shouldRetry(reply, this.#dialer.peerIsNode) || shouldWaitForRoom(opening, reply)) {
+    } else if (shouldRetry(reply, this.#peerIsNode()) || shouldWaitForRoom(opening, reply)) {
       this.#writeSession.onOpenFailed(now + this.#config.retryMsMin);
-      this.#failover.onRetryableFailure(reply, now);
     } else {
       this.#writeSession.onOpenFailed();
       for (const call of this.#queue.writes) {
@@ -604,29 +531,23 @@ export class ClientSession {
    * Drops the session, which may have expired, and the connection, which may be dead, unless calls wait on the
    * connection.
    */
-  #resetAfterIdle(now: number): void {
+  #resetAfterIdle(): void {
     this.#writeSession.forget(this.#writeSession.id);
-    if (this.#dialer.phase !== 'up' || this.#outgoing.unanswered > 0) return;
-    this.#disconnect('the connection was idle for too long', now);
+    if (this.#outgoing.unanswered === 0) this.#disconnect('the connection was idle for too long');
   }
 
   /** Runs after each event: dials if needed, continues closing, and sends the queued requests and a due ping. */
   #advanceConnection(now: number): void {
-    const dialer = this.#dialer;
-    if (this.#writeSession.mayHaveExpired(now)) this.#resetAfterIdle(now);
+    if (this.#writeSession.mayHaveExpired(now)) this.#resetAfterIdle();
+    this.#advanceSearch(now);
 
-    const needsConnection = this.#phase.kind === 'open' || this.#calls.size > 0;
-    const mayRedial = dialer.phase === 'pausing' && !this.#fallback?.isGreetingNode;
-    if (mayRedial && needsConnection && now >= dialer.dueAt) dialer.dial(now);
-    if (dialer.phase === 'idle' && this.#calls.size > 0) dialer.dial(now);
-    if (this.#fallback !== null) this.#advanceFallback(this.#fallback, needsConnection, now);
-
-    if (dialer.phase === 'up' && this.#failover.pending === null && !this.#fallback?.found)
-      this.#queue.send(now, this.#phase.kind === 'open');
+    const { link, found } = this.#search;
+    if (link !== null && found === null) this.#queue.send(now, this.#phase.kind === 'open');
     this.#advanceClosing(now);
 
-    this.#failover.pingIfDue(now);
-    if (this.#outgoing.batch.length > 0) this.#ports.send(this.#outgoing.takeBatch());
+    this.#health.pingIfDue(now);
+    if (link !== null && this.#outgoing.batch.length > 0)
+      this.#ports.send(link.id, this.#outgoing.takeBatch());
   }
 
   #expireCalls(now: number): void {
@@ -645,14 +566,14 @@ export class ClientSession {
     if (phase.kind === 'draining') {
       if (this.#calls.size === 0) this.#closeSession(now);
     } else if (phase.kind === 'closing') {
-      if (this.#dialer.phase !== 'up' || now >= phase.deadline) this.#finishClosing();
+      if (this.#search.link === null || now >= phase.deadline) this.#finishClosing();
     }
   }
 
   /** Closes the session, unless a write has an unknown outcome: the caller needs the session to retry that write. */
   #closeSession(now: number): void {
     const { id, hasAbandoned } = this.#writeSession;
-    if (this.#dialer.phase !== 'up' || id === NO_SESSION || hasAbandoned) {
+    if (this.#search.link === null || id === NO_SESSION || hasAbandoned) {
       this.#finishClosing();
       return;
     }
@@ -664,8 +585,8 @@ export class ClientSession {
   #finishClosing(): void {
     if (this.#phase.kind === 'closed') return;
     this.#phase = { kind: 'closed' };
-    this.#dialer.close();
-    this.#fallback?.stop();
+    this.#search.drop('the client was closed');
+    this.#search.stop();
     this.#outgoing.takeAll();
     this.#settlements.deliver();
     this.#ports.closed();

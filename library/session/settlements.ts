@@ -20,7 +20,7 @@ export type UnsettledCalls = Pick<IdMap<PendingCall>, 'get' | 'size' | 'values'>
 interface Dependencies {
   readonly outgoing: Pick<OutgoingCalls<PendingCall>, 'cancel'>;
   readonly writeSession: Pick<WriteSession, 'release' | 'abandon'>;
-  readonly dialer: { readonly status: string };
+  readonly connectionStatus: () => string;
   readonly ports: Pick<SessionPorts, 'settle'>;
 }
 
@@ -89,7 +89,8 @@ export class Settlements {
     const needsCancellation = call.begun || code === 'cancelled';
     if (needsCancellation && call.attemptId !== null) this.#session.outgoing.cancel(call.attemptId);
 
-    const status = code === 'closed' ? 'That needs a new client.' : this.#session.dialer.status;
+    const status =
+      code === 'closed' ? 'That needs a new client.' : this.#session.connectionStatus();
     this.fail(call, outcome, code, describeGivingUp(call, reason, status));
   }
 

@@ -5,11 +5,14 @@ import {
   RequestKind,
   type Reply,
   type Request,
+  type Welcome,
 } from '#core/envelope/frames.js';
+import { Addresses } from '../session/addresses.js';
 import { ClientSession } from '../session/session.js';
 import type { SessionRules } from '../session/session-rules.js';
 import {
   SESSION_DEFAULTS,
+  type LinkEvent,
   type RequestId,
   type SessionConfig,
   type SessionEvent,
@@ -17,10 +20,14 @@ import {
   type Settlement,
 } from '../session/session-types.js';
 
-type BenchConfig = Partial<Omit<SessionConfig, 'endpoints'> & { readonly endpoints: number }>;
+type BenchConfig = Partial<SessionConfig & { readonly endpoints: number }>;
 
 const listEndpoints = (count: number): string[] =>
   Array.from({ length: count }, (_, at) => `endpoint-${at}`);
+
+const LINK_EVENTS = ['connected', 'updated', 'lost', 'receiving', 'replies'];
+const isLinkEvent = (event: SessionEvent | LinkEvent): event is LinkEvent =>
+  LINK_EVENTS.includes(event.type);
 
 export class Bench {
   readonly session: ClientSession;
@@ -29,25 +36,35 @@ export class Bench {
   dials: number[] = [];
   hangUps = 0;
   closed = 0;
+  /** The connection that was dialled last. */
+  #newestLink = 0;
+  /** The connection of each request. */
+  readonly #linkOf = new WeakMap<Request, number>();
   sent: Request[] = [];
   readonly settled = new Map<number, Settlement>();
   /** Messages that were passed on: the id of the call, the number of the message, and its bytes. */
   readonly messages: [number, number, Uint8Array][] = [];
 
   constructor({ endpoints = 1, ...config }: BenchConfig = {}, rules?: SessionRules) {
-    this.config = { ...SESSION_DEFAULTS, endpoints: listEndpoints(endpoints), ...config };
+    this.config = {
+      ...SESSION_DEFAULTS,
+      addresses: new Addresses(listEndpoints(endpoints)),
+      ...config,
+    };
     this.session = new ClientSession(this.config, this.ports(), rules);
   }
 
   ports(): SessionPorts {
     return {
-      dial: (endpoint) => {
-        this.dials.push(this.config.endpoints.indexOf(endpoint));
+      dial: (id, endpoint) => {
+        this.#newestLink = id;
+        this.dials.push(this.config.addresses.endpoints.indexOf(endpoint));
       },
       hangUp: () => {
         this.hangUps += 1;
       },
-      send: (requests) => {
+      send: (id, requests) => {
+        for (const request of requests) this.#linkOf.set(request, id);
         this.sent.push(...requests);
       },
       message: (callId, number, payload) => {
@@ -63,12 +80,21 @@ export class Bench {
     };
   }
 
-  handle(event: SessionEvent): void {
-    this.session.handle(event, this.now);
+  /** An event of a connection goes to `id`. The default is the session's link, or else the last dial. */
+  handle(
+    event: SessionEvent | LinkEvent,
+    id = this.session.search.link?.id ?? this.#newestLink,
+  ): void {
+    this.session.handle(isLinkEvent(event) ? { type: 'link', id, event } : event, this.now);
     this.session.checkInvariants();
   }
 
-  connected(overrides: { requestsMax?: number; bytesMax?: number; nodeId?: number } = {}): void {
+  /** Greets the last dial. If the session tests that connection with a ping, the answer is `pong`. */
+  connected(
+    overrides: Partial<Welcome> = {},
+    pong: Partial<Reply> = {},
+    id = this.#newestLink,
+  ): void {
     const welcome = {
       protocol: 1,
       clusterId: 'c',
@@ -80,7 +106,10 @@ export class Bench {
       release: '',
       ...overrides,
     };
-    this.handle({ type: 'connected', welcome });
+    this.handle({ type: 'connected', welcome }, id);
+    const isTested =
+      this.session.search.link?.id !== id && this.session.search.openLinks.includes(id);
+    if (isTested) this.reply(this.sent.pop(), pong);
   }
 
   lost(rejected = false): void {
@@ -124,7 +153,7 @@ export class Bench {
 
   reply(request: Request | undefined, overrides: Partial<Reply> = {}): void {
     const replies = [{ ...emptyReply(request?.id ?? -1, Outcome.ok), ...overrides }];
-    this.handle({ type: 'replies', replies });
+    this.handle({ type: 'replies', replies }, request && this.#linkOf.get(request));
   }
 
   /** Connects, and opens session 70. */

@@ -11,12 +11,12 @@ import {
 } from '#core/envelope/frames.js';
 import { encode } from '#core/protobuf/index.js';
 import { PutResponse } from '#proto/generated/messages.js';
+import { Addresses } from '../session/addresses.js';
 import { ClientSession } from '../session/session.js';
 import {
   SESSION_DEFAULTS,
   type LinkEvent,
   type NewCall,
-  type SessionConfig,
   type SessionEvent,
   type Settlement,
 } from '../session/session-types.js';
@@ -27,6 +27,8 @@ export type Behaviour =
   | 'dead'
   | 'silent'
   | 'rejects'
+  | 'only-pings'
+  | 'refuses-calls'
   | 'no-leader'
   | 'stopping'
   | 'two-clusters'
@@ -36,8 +38,17 @@ export type Behaviour =
 export const NODES = ['ada', 'bob', 'cy'];
 const ORIGIN = 77;
 
+export interface ServersConfig {
+  readonly endpoints?: readonly string[];
+  readonly nodes?: readonly string[];
+  readonly seed?: number;
+}
+
 interface Connection {
+  readonly id: number;
   readonly address: string;
+  /** The process behind the address. */
+  readonly server: string;
   readonly dialledAt: number;
   /** What the server has not read yet. */
   readonly unread: (Request | 'greeting')[];
@@ -58,8 +69,10 @@ export class Servers {
   readonly dials: string[] = [];
   readonly received: { readonly address: string; readonly request: Request }[] = [];
   readonly settled = new Map<number, Settlement>();
-  own: Connection | null = null;
-  spare: Connection | null = null;
+  readonly addresses: Addresses;
+  /** An address with an entry leads new connections to that server, as a load balancer or a name does. */
+  readonly routes = new Map<string, string>();
+  readonly #connections = new Map<number, Connection>();
   readonly #behaviours = new Map<string, Behaviour>();
   readonly #welcomes = new Map<string, Partial<Welcome>>();
   /** How long these servers take to accept a connection. */
@@ -67,28 +80,33 @@ export class Servers {
   #lastCallId = 0;
 
   /** An address that begins with `proxy` is a proxy, and any other is a node. */
-  constructor(config: Partial<SessionConfig> = {}, proxyOnly = false) {
-    const open = (address: string): Connection => {
-      this.dials.push(address);
-      return { address, dialledAt: this.now, unread: ['greeting'], isStalled: false };
-    };
-    const spare = {
-      dial: (address: string) => (this.spare = open(address)),
-      send: (requests: Request[]) => this.spare?.unread.push(...requests),
-      hangUp: () => (this.spare = null),
-      promote: () => ([this.own, this.spare] = [this.spare, null]),
-    };
+  constructor({ endpoints = ['proxy'], nodes, seed = 1 }: ServersConfig = {}, proxyOnly = false) {
+    this.addresses = new Addresses(endpoints, { nodes, proxyOnly });
     this.session = new ClientSession(
-      { ...SESSION_DEFAULTS, endpoints: ['proxy'], ...config },
+      { ...SESSION_DEFAULTS, addresses: this.addresses, seed },
       {
-        dial: (address) => (this.own = open(address)),
-        send: (requests) => this.own?.unread.push(...requests),
-        hangUp: () => (this.own = null),
-        spare: proxyOnly ? undefined : spare,
+        dial: (id, address) => {
+          const server = this.routes.get(address) ?? address;
+          const state = { dialledAt: this.now, isStalled: false };
+          this.dials.push(address);
+          this.#connections.set(id, { id, address, server, unread: ['greeting'], ...state });
+        },
+        send: (id, requests) => this.#connections.get(id)?.unread.push(...requests),
+        hangUp: (id) => this.#connections.delete(id),
         settle: (callId, settlement) => this.settled.set(callId, settlement),
         closed: () => undefined,
       },
     );
+  }
+
+  /** The session's link. */
+  get own(): Connection | null {
+    return this.#connections.get(this.session.search.link?.id ?? 0) ?? null;
+  }
+
+  /** The newest of the other connections. */
+  get spare(): Connection | null {
+    return [...this.#connections.values()].findLast((each) => each !== this.own) ?? null;
   }
 
   set(behaviour: Behaviour, ...addresses: string[]): this {
@@ -100,8 +118,8 @@ export class Servers {
   announce(welcome: Partial<Welcome>, ...addresses: string[]): this {
     for (const address of addresses) this.#welcomes.set(address, welcome);
     const { own } = this;
-    if (own !== null && addresses.includes(own.address))
-      this.handle({ type: 'updated', welcome: this.#welcomeOf(own.address) });
+    if (own !== null && addresses.includes(own.server))
+      this.report(own, { type: 'updated', welcome: this.#welcomeOf(own.server) });
     return this;
   }
 
@@ -119,13 +137,13 @@ export class Servers {
     return callId;
   }
 
-  /** Makes a write, or another call. `result` is the address that has answered it, or else the code of its error. */
+  /** Makes a write, or another call. `result` is the server that has answered it, or else the code of its error. */
   write(settings: Partial<NewCall> = {}): { result: string; message: string; tookMs: number } {
     const [callId, beganAt] = [this.start(settings), this.now];
     while (!this.settled.has(callId)) this.pass(1);
     const [settlement, tookMs] = [this.settled.get(callId), this.now - beganAt];
     if (settlement?.outcome === 'ok')
-      return { result: this.own?.address ?? '', message: '', tookMs };
+      return { result: this.own?.server ?? '', message: '', tookMs };
     return { result: settlement?.code ?? '', message: settlement?.message ?? '', tookMs };
   }
 
@@ -138,19 +156,19 @@ export class Servers {
   pass(ms: number): void {
     for (const end = this.now + ms; this.now < end;) {
       this.now += 1;
-      for (const connection of [this.own, this.spare]) if (connection) this.#serve(connection);
+      for (const connection of [...this.#connections.values()]) this.#serve(connection);
       if (this.session.deadline() <= this.now) this.handle({ type: 'tick' });
     }
   }
 
   #serve(connection: Connection): void {
-    const { address, unread, isStalled } = connection;
+    const { server: address, unread, isStalled } = connection;
     const behaviour = this.#behaviours.get(address) ?? 'serves';
     const isQueued = this.now < connection.dialledAt + (this.greetingMs.get(address) ?? 0);
     if (behaviour === 'silent' || isStalled || isQueued) return;
     if (behaviour === 'dead' || behaviour === 'rejects') {
       const rejected = behaviour === 'rejects';
-      this.#report(connection, {
+      this.report(connection, {
         type: 'lost',
         reason: rejected ? 'revoked' : 'refused',
         rejected,
@@ -160,23 +178,19 @@ export class Servers {
 
     for (const request of unread.splice(0)) {
       if (request === 'greeting') {
-        this.#report(connection, { type: 'connected', welcome: this.#welcomeOf(address) });
+        this.report(connection, { type: 'connected', welcome: this.#welcomeOf(address) });
       } else {
         this.received.push({ address, request });
         const revision = this.revisions.get(address) ?? this.revision;
         const replies = answer(request, behaviour, address, revision);
         for (const reply of replies) reply.servedBy = this.servedBy;
-        this.#report(connection, { type: 'replies', replies });
+        this.report(connection, { type: 'replies', replies });
       }
     }
   }
 
-  #report(connection: Connection, event: LinkEvent): void {
-    if (connection === this.spare) this.handle({ type: 'spare', event });
-    else if (connection === this.own) {
-      if (event.type === 'lost') this.own = null;
-      this.handle(event);
-    }
+  report(connection: Connection | null, event: LinkEvent): void {
+    if (connection !== null) this.handle({ type: 'link', id: connection.id, event });
   }
 
   #welcomeOf(name: string): Welcome {
@@ -197,10 +211,13 @@ function answer(
   revision: number,
 ): Reply[] {
   const payload = encode(PutResponse, { header: { revision } });
-  if (behaviour === 'serves')
+  const isPong = kind === RequestKind.ping && ['only-pings', 'refuses-calls'].includes(behaviour);
+  if (behaviour === 'serves' || isPong)
     return [
       { ...emptyReply(id, Outcome.ok), payload, session: 9, more: kind === RequestKind.watch },
     ];
+  if (behaviour === 'only-pings') return [];
+  if (behaviour === 'refuses-calls') return [failure(id, Outcome.notDone, 'not-leader', '')];
   // A proxy holds requests while it has no leader.
   if (behaviour === 'no-leader' && isProxy(address) && kind !== RequestKind.ping) return [];
   return [failure(id, Outcome.notDone, behaviour as 'stopping', `it says ${behaviour}`)];

@@ -7,10 +7,12 @@ import {
   type Reply,
   type Request,
 } from '#core/envelope/frames.js';
+import { Addresses } from '../session/addresses.js';
 import { ClientSession } from '../session/session.js';
 import { SESSION_RULES, type SessionRules } from '../session/session-rules.js';
 import {
   SESSION_DEFAULTS,
+  type LinkEvent,
   type SessionConfig,
   type SessionEvent,
   type SessionPorts,
@@ -93,12 +95,12 @@ export function steps(): fc.Arbitrary<Step[]> {
   return fc.array(step, { minLength: 20, maxLength: 80, size: 'max' });
 }
 
-/** Requests and replies are in two ordered queues. A broken connection empties both. */
+/** The link's requests and replies are in two ordered queues. A new connection works at once. */
 class World {
   readonly model = new ServerModel();
   now = 0;
-  isConnected = false;
-  dialled = false;
+  /** The events of new connections. */
+  readonly handshakes: { readonly id: number; readonly event: LinkEvent }[] = [];
   toServer: Request[] = [];
   toClient: Reply[] = [];
   calls = 0;
@@ -107,7 +109,7 @@ class World {
   session: ClientSession;
   readonly config: SessionConfig = {
     ...SESSION_DEFAULTS,
-    endpoints: ['one', 'other'],
+    addresses: new Addresses(['one', 'other']),
     timeoutMs: 800,
     windowMax: 5,
   };
@@ -118,14 +120,27 @@ class World {
 
   ports(): SessionPorts {
     return {
-      dial: () => {
-        this.dialled = true;
+      dial: (id) => {
+        const limits = { requestsMax: 4, bytesMax: 0, sessionTimeoutMs: 300 };
+        const welcome = {
+          protocol: 1,
+          clusterId: '',
+          name: 'p',
+          nodeId: 0,
+          release: '',
+          ...limits,
+        };
+        this.handshakes.push({ id, event: { type: 'connected', welcome } });
       },
-      hangUp: () => {
-        this.dropConnection();
+      hangUp: (id) => {
+        if (id !== this.session.search.link?.id) return;
+        this.toServer = [];
+        this.toClient = [];
       },
-      send: (requests) => {
-        this.toServer.push(...requests);
+      send: (id, requests) => {
+        const replies = requests.map((request) => emptyReply(request.id, Outcome.ok));
+        if (id === this.session.search.link?.id) this.toServer.push(...requests);
+        else this.handshakes.push({ id, event: { type: 'replies', replies } });
       },
       settle: (callId: number, settlement: Settlement) => {
         if (this.settled.has(callId)) throw new Error(`call ${callId} was settled twice`);
@@ -135,21 +150,15 @@ class World {
     };
   }
 
-  dropConnection(): void {
-    this.isConnected = false;
-    this.toServer = [];
-    this.toClient = [];
+  report(event: LinkEvent): void {
+    this.handle({ type: 'link', id: this.session.search.link?.id ?? 0, event });
   }
 
   handle(event: SessionEvent): void {
     this.session.handle(event, this.now);
     this.session.checkInvariants();
-    if (!this.dialled) return;
-    this.dialled = false;
-    this.isConnected = true;
-    const limits = { requestsMax: 4, bytesMax: 0, sessionTimeoutMs: 300 };
-    const welcome = { protocol: 1, clusterId: '', name: 'p', nodeId: 0, release: '', ...limits };
-    this.handle({ type: 'connected', welcome });
+    const next = this.handshakes.shift();
+    if (next !== undefined) this.handle({ type: 'link', ...next });
   }
 
   run(action: Step): void {
@@ -172,12 +181,11 @@ class World {
         break;
       case 'answer': {
         const replies = this.toClient.splice(0, 2);
-        if (replies.length > 0) this.handle({ type: 'replies', replies });
+        if (replies.length > 0) this.report({ type: 'replies', replies });
         break;
       }
       case 'break':
-        if (this.isConnected) this.dropConnection();
-        this.handle({ type: 'lost', reason: 'broken', rejected: false });
+        this.report({ type: 'lost', reason: 'broken', rejected: false });
         break;
       case 'expire':
         this.model.sequencesBySession.clear();

@@ -22,7 +22,7 @@ import { deepFreeze, SettingsReader } from './reader.js';
 import { CLIENT_SETTINGS, CLUSTER_SETTINGS } from './settings/index.js';
 import type { Environment } from './sources/names.js';
 import type { ValuesOf } from './setting.js';
-import { openSources, type GivenValue, type Sources } from './sources/sources.js';
+import { openSources, type Sources } from './sources/sources.js';
 
 type ClientValues = ValuesOf<typeof CLIENT_SETTINGS>;
 
@@ -32,6 +32,8 @@ export interface ClientConfig extends Omit<ClientValues, 'authority' | 'certific
   readonly tls: Profile | null;
   /** The nodes that belong to the endpoints, as `host:port`, for the time in which no proxy answers. */
   readonly nodes: readonly string[];
+  /** Why `nodes` has nothing from the setting NODES, or null if it has. */
+  readonly whyNodesAreUnused: string | null;
   /** False if the endpoints are the default, or those of the working directory's cluster. */
   readonly areEndpointsGiven: boolean;
   /** The id or the name that the cluster must have, or null if any cluster is accepted. */
@@ -86,7 +88,7 @@ export function loadClientConfig(
   const tlsDirectory = resolvePath(values.tlsDirectory, directory) ?? localTlsDirectory;
   return deepFreeze({
     ...others,
-    nodes: findNodes(sources, values.endpoints, inDirectory),
+    ...findNodes(sources, values.endpoints, inDirectory),
     areEndpointsGiven: givenEndpoints !== undefined,
     clusterId: localCluster.type === 'running' ? localCluster.clusterId : null,
     isTimeoutGiven: sources.given(CLIENT_SETTINGS.timeoutMs.name) !== undefined,
@@ -106,24 +108,32 @@ function findNodes(
   sources: Sources,
   endpoints: readonly string[],
   inDirectory: DirectoryCluster,
-): readonly string[] {
+): Pick<ClientConfig, 'nodes' | 'whyNodesAreUnused'> {
+  const unused = (why: string, nodes: readonly string[] = []) => ({
+    nodes,
+    whyNodesAreUnused: why,
+  });
   const local = inDirectory.type === 'running' ? inDirectory : null;
   if (local !== null && endpoints.every((each) => local.endpoints.includes(each)))
-    return local.nodes ?? [];
+    return unused('the cluster of this directory names its own nodes', local.nodes);
 
   const list = sources.given(CLUSTER_SETTINGS.nodes.name);
   const named = sources.given(CLIENT_SETTINGS.endpoints.name);
-  if (list === undefined || placeOf(list) !== placeOf(named ?? list)) return [];
+  if (list === undefined)
+    return unused('NODES is not set, so a command that starts without a proxy fails');
+  if (list.place !== (named ?? list).place)
+    return unused('NODES counts only if it is set in the same place as RELEVO_ENDPOINTS');
 
   const hasRemoteProxy = !endpoints.map(hostOf).some(isLoopback);
-  return (parseNodeList(list.text) ?? [])
+  const nodes = (parseNodeList(list.text) ?? [])
     .filter(({ host }) => !(hasRemoteProxy && isLoopback(host)))
     .map(({ host, port }) => endpointText(host, port))
     .filter((address) => local?.nodes?.includes(address) !== true);
+  if (nodes.length > 0) return { nodes, whyNodesAreUnused: null };
+  return unused(
+    'NODES is invalid, or names only nodes on this machine that may belong to another cluster',
+  );
 }
-
-/** Returns the source of a value, without the name of the variable. */
-const placeOf = ({ from }: GivenValue): string => from.replace(/.*, /, '');
 
 /** Returns null if no certificate is configured. A setting for a single file overrides the file in `tlsDirectory`. */
 function buildTlsProfile(

@@ -274,6 +274,7 @@ test('a proxy and a client have settings of their own, and refuse unknown flags 
     endpoints: ['localhost:1', '[::1]:2'],
     areEndpointsGiven: true,
     nodes: [],
+    whyNodesAreUnused: expect.stringContaining('NODES is not set') as string,
     proxyOnly: false,
     timeoutMs: 5000,
     archiveIntervalMs: 60_000,

@@ -35,7 +35,12 @@ test.each([
     loadNodeConfig([], {}, directory),
     { ...loadProxyConfig([], {}, directory), isHttpPortGiven: undefined },
     // The command trusts only the nodes that somebody has named.
-    { ...loadClientConfig([], {}, directory), areEndpointsGiven: undefined, nodes: undefined },
+    {
+      ...loadClientConfig([], {}, directory),
+      areEndpointsGiven: undefined,
+      nodes: undefined,
+      whyNodesAreUnused: undefined,
+    },
   ];
   try {
     const defaults = load();

@@ -10,6 +10,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 export class Relay {
   /** `host:port`. */
   address = '';
+  /** Where new connections go, as `host:port`. */
+  target = '';
   /** The round trip of new connections. As with TCP, their first bytes wait for one more round trip. */
   roundTripMs = 0;
   /** A new connection gets no answer for this long, as from an overloaded process. */
@@ -29,7 +31,8 @@ export class Relay {
   /** `target`: `host:port`. `port`: its own; 0 for any. */
   static async open(target: string, port = 0): Promise<Relay> {
     const relay = new Relay();
-    const server = relay.#server.on('connection', (socket) => relay.#pass(socket, target));
+    relay.target = target;
+    const server = relay.#server.on('connection', (socket) => relay.#pass(socket, relay.target));
     await once(server.listen(port, '127.0.0.1'), 'listening');
     relay.address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
     return relay;

@@ -81,7 +81,7 @@ export class Cluster {
   /** True if the data of an earlier run was removed. */
   readonly wiped: boolean;
   #layout: Layout;
-  #admin: StatusClient | null = null;
+  #admin: ClusterStatus | null = null;
   #anyStatus: ClusterStatus | null = null;
   readonly #deathListeners = new Set<(text: string) => void>();
   readonly #killAll = (): void => {
@@ -234,9 +234,17 @@ export class Cluster {
   }
 
   /** The client that asks the proxies for the status and the members of the cluster. `stopAll` closes this client. */
-  get admin(): StatusClient {
-    this.#admin ??= new StatusClient(this.endpoints, this.#tlsProfile());
+  get admin(): ClusterStatus {
+    this.#admin ??= this.#openStatus(/* proxyOnly */ true);
     return this.#admin;
+  }
+
+  #openStatus(proxyOnly: boolean): ClusterStatus {
+    const { endpoints, nodeAddresses: nodes } = this;
+    return new ClusterStatus(
+      { endpoints, nodes, tls: this.#tlsProfile(), plaintext: 'all', clusterId: null, proxyOnly },
+      (address, tls) => new StatusClient(address, tls),
+    );
   }
 
   #tlsProfile(): Profile | null {
@@ -256,18 +264,7 @@ export class Cluster {
 
   /** Like `status`, but the nodes answer while no proxy does. */
   async anyStatus(timeoutMs = STATUS_TIMEOUT_MS): Promise<ClusterView> {
-    const { endpoints, nodeAddresses: nodes } = this;
-    this.#anyStatus ??= new ClusterStatus(
-      {
-        endpoints,
-        nodes,
-        tls: this.#tlsProfile(),
-        plaintext: 'all',
-        clusterId: null,
-        proxyOnly: false,
-      },
-      (addresses, tls) => new StatusClient(addresses, tls),
-    );
+    this.#anyStatus ??= this.#openStatus(/* proxyOnly */ false);
     return this.#anyStatus.read(timeoutMs);
   }
 

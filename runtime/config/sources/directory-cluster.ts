@@ -107,7 +107,9 @@ export function withDirectoryCluster(
     ...sources,
     given: (name): GivenValue | undefined => {
       const text = saved.get(name);
-      return sources.given(name) ?? (text === undefined ? undefined : { text, from });
+      return (
+        sources.given(name) ?? (text === undefined ? undefined : { text, from, place: 'saved' })
+      );
     },
   };
 }

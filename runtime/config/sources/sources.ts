@@ -14,6 +14,7 @@ import type { SettingTable } from '../setting.js';
 export interface GivenValue {
   readonly text: string;
   readonly from: string;
+  readonly place: 'flag' | 'environment' | typeof DOT_ENV | 'saved';
 }
 
 export interface Sources {
@@ -64,11 +65,11 @@ export function openSources(
 }
 
 /** Returns the variables of `source` that give the setting a value, in order of precedence. */
-function findVariables(variables: Environment, source: string, settingName: string) {
+function findVariables(variables: Environment, source: GivenValue['place'], settingName: string) {
   return variableNames(settingName).flatMap((name) => {
     const text = variables[name]?.trim() ?? '';
     const from = name === settingName ? source : `${name}, ${source}`;
-    return text === '' ? [] : [{ name, text, from }];
+    return text === '' ? [] : [{ name, text, from, place: source }];
   });
 }
 
@@ -113,7 +114,7 @@ function readFlags(
         expected: `this flag needs a value; ${setting.parser.expected}`,
       });
     } else {
-      flags.set(setting.name, { text, from: flag });
+      flags.set(setting.name, { text, from: flag, place: 'flag' });
     }
   }
   return flags;

@@ -32,11 +32,9 @@ export class Connections {
     const key = JSON.stringify([cacheKey(settings), user]);
     const cached = this.#clients.get(key);
     if (cached !== undefined) return cached;
-    const { nodes, identity } = this.status(settings);
     const options: ConnectOptions = {
       ...toClientOptions(settings),
-      nodes,
-      ...(identity !== null && { nodesOf: identity }),
+      knownAddresses: this.status(settings).addresses,
       name: CLIENT_NAME,
       signal,
     };

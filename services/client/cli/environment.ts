@@ -64,7 +64,7 @@ export interface CliEnvironment {
   ) => Promise<RelevoClient>;
   /** Opens a client for admin requests. `clusterId` is the cluster that must answer, or null for any. */
   readonly openStatus: (
-    endpoints: readonly string[],
+    address: string,
     tls: Profile | null,
     clusterId: string | null,
   ) => StatusReader;

@@ -48,7 +48,7 @@ export function terminalEnvironment(): ProcessEnvironment {
       ? (question, signal) => readSecret(process.stdin, stderr, question, signal)
       : undefined,
     connect: (endpoints, options) => Relevo.connect(endpoints, options),
-    openStatus: (endpoints, tls, clusterId) => new StatusClient(endpoints, tls, clusterId),
+    openStatus: (address, tls, clusterId) => new StatusClient(address, tls, clusterId),
     now: () => performance.now(),
   };
 }

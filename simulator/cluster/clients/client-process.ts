@@ -1,14 +1,10 @@
 /** A client process: runs the production session over simulated streams to its endpoints. */
 import type { Settlement } from '#library/session/session.js';
-import type {
-  EncodedRequest,
-  LinkEvent,
-  NewCall,
-  SpareLink,
-} from '#library/session/session-types.js';
+import type { EncodedRequest, LinkEvent, NewCall } from '#library/session/session-types.js';
 import type { Request } from '#core/envelope/frames.js';
-import { checkEqual } from '#core/invariants/checks.js';
+import { checkSameMembers } from '#core/invariants/checks.js';
 import { requestOf } from './actions.js';
+import { Addresses } from '#library/session/addresses.js';
 import { ClientSession, SESSION_DEFAULTS } from '../state-machines.js';
 import { checkFailureMessage } from '../invariants/failure-messages.js';
 import { checkUnanswered } from '../invariants/unanswered.js';
@@ -22,9 +18,8 @@ const ROOT = { certificate: 'root' };
 
 export abstract class ClientProcess extends Process {
   private session: ClientSession | null = null;
-  private stream: number | null = null;
-  private spareStream: number | null = null;
-  private spareAddress = '';
+  /** The stream of each connection, by the session's id for it. */
+  private readonly streams = new Map<number, number>();
   private lastFailedDial = 0;
   private nextCallId = 1;
   /** The calls of `probe`, by their ids. */
@@ -72,7 +67,8 @@ export abstract class ClientProcess extends Process {
   override checkInvariants(): void {
     if (this.session === null) return;
     this.session.checkInvariants();
-    checkEqual('a client knows its connection', this.session.hasConnection, this.stream !== null);
+    const { openLinks } = this.session.search;
+    checkSameMembers('a client knows its connections', openLinks, [...this.streams.keys()]);
   }
 
   override checkAtRest(): void {
@@ -84,16 +80,15 @@ export abstract class ClientProcess extends Process {
     this.session = new ClientSession(
       {
         ...SESSION_DEFAULTS,
-        endpoints: this.endpoints.map(({ name }) => name),
+        addresses: new Addresses(this.endpoints.map(({ name }) => name)),
         timeoutMs: plan.callTimeoutMs,
         sessionTimeoutMs: plan.sessionTimeoutMs,
         seed: this.random.bits(),
       },
       {
-        dial: (address) => (this.stream = this.dial(address)),
-        hangUp: () => (this.stream = this.hangUp(this.stream)),
-        send: (requests) => this.transmit(this.stream, requests),
-        spare: this.createSpare(),
+        dial: (id, address) => this.streams.set(id, this.dial(address)),
+        hangUp: (id) => this.hangUp(id),
+        send: (id, requests) => this.transmit(id, requests),
         message: (callId, number, payload) => {
           this.message(callId, number, payload);
         },
@@ -113,7 +108,7 @@ export abstract class ClientProcess extends Process {
 
   protected die(): void {
     this.session = null;
-    this.stream = this.spareStream = null;
+    this.streams.clear();
   }
 
   protected tick(): void {
@@ -204,29 +199,17 @@ export abstract class ClientProcess extends Process {
   }
 
   private report(stream: number, event: LinkEvent): void {
-    if (stream === this.stream) {
-      if (event.type === 'lost') this.stream = null;
-      this.session?.handle(event, this.clock);
-    } else if (stream === this.spareStream) {
-      if (event.type === 'lost') this.spareStream = null;
-      this.session?.handle({ type: 'spare', event }, this.clock);
-    }
-  }
+    const [id] = [...this.streams].find(([, each]) => each === stream) ?? [];
+    if (id === undefined || this.session === null) return;
+    if (event.type === 'lost') this.streams.delete(id);
 
-  private createSpare(): SpareLink {
-    return {
-      dial: (address) => {
-        this.spareAddress = address;
-        this.spareStream = this.dial(address);
-      },
-      send: (requests) => this.transmit(this.spareStream, requests),
-      hangUp: () => (this.spareStream = this.hangUp(this.spareStream)),
-      promote: () => {
-        const isNode = this.endpoints.every(({ name }) => name !== this.spareAddress);
-        this.world.count(isNode ? 'client turns to a node' : 'client returns to its proxy');
-        [this.stream, this.spareStream] = [this.spareStream, null];
-      },
-    };
+    const { search } = this.session;
+    const before = search.link;
+    this.session.handle({ type: 'link', id, event }, this.clock);
+    if (search.link === before) return;
+    if (search.link?.isLastResort === true) this.world.count('client turns to a node');
+    else if (search.link !== null && before?.isLastResort === true)
+      this.world.count('client returns to its proxy');
   }
 
   private dial(address: string): number {
@@ -244,15 +227,17 @@ export abstract class ClientProcess extends Process {
     return id;
   }
 
-  private transmit(stream: number | null, requests: readonly Request[]): void {
-    if (stream === null) return;
+  private transmit(id: number, requests: readonly Request[]): void {
+    const stream = this.streams.get(id);
+    if (stream === undefined) return;
     checkUnanswered(this.world.plan, this.name, requests);
     const message: WireMessage = { type: 'requests', requests: this.requestsOnWire(requests) };
     this.world.network.send(stream, 0, message, this.world.now);
   }
 
-  private hangUp(stream: number | null): null {
-    if (stream !== null && stream >= 0) this.world.network.close(stream, 0, this.world.now);
-    return null;
+  private hangUp(id: number): void {
+    const stream = this.streams.get(id) ?? -1;
+    this.streams.delete(id);
+    if (stream >= 0) this.world.network.close(stream, 0, this.world.now);
   }
 }

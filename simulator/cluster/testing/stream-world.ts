@@ -13,6 +13,8 @@ import { type ReplicaConfig } from '#services/replica/replica-config.js';
 import { ReplicaCounters } from '#services/replica/replica-counters.js';
 import { RequestHandler, type NodeContext } from '#services/node/requests/request-handler.js';
 import { nodeState } from '#services/proxy/testing/bench.js';
+import type { LinkEvent } from '#library/session/session-types.js';
+import { Addresses } from '#library/session/addresses.js';
 import { ClientSession, Router, ROUTER_DEFAULTS, SESSION_DEFAULTS } from '../state-machines.js';
 
 /** The node sends a message every 4 ms. */
@@ -67,17 +69,19 @@ class World {
     this.#store = filled(messages);
     this.#router = this.#newProxy();
     this.#session = new ClientSession(
-      { ...SESSION_DEFAULTS, endpoints: ['one', 'other'], timeoutMs: TIMEOUT_MS },
+      { ...SESSION_DEFAULTS, addresses: new Addresses(['one', 'other']), timeoutMs: TIMEOUT_MS },
       {
-        dial: () => {
+        dial: (id) => {
+          // All connections lead to one router, so a second one stays silent.
+          if (this.#session.search.link !== null) return;
           this.#later(() => {
             const welcome = welcomeOf(0);
             this.#router.handle({ type: 'client-opened', connection: CLIENT }, this.now);
-            this.#session.handle({ type: 'connected', welcome }, this.now);
+            this.#report({ type: 'connected', welcome }, id);
           });
         },
         hangUp: () => undefined,
-        send: (requests) => {
+        send: (_, requests) => {
           this.#later(() => {
             const event = {
               type: 'client-requests',
@@ -124,7 +128,11 @@ class World {
     this.#nodes = new Map();
     this.#router = this.#newProxy();
     const lost = { type: 'lost', reason: 'the proxy died', rejected: false } as const;
-    this.#session.handle(lost, this.now);
+    this.#report(lost);
+  }
+
+  #report(event: LinkEvent, id = this.#session.search.link?.id ?? 0): void {
+    this.#session.handle({ type: 'link', id, event }, this.now);
   }
 
   /** Delivers the messages in flight, then advances to the next deadline. */
@@ -176,7 +184,7 @@ class World {
         },
         toClient: (_, replies) => {
           this.#later(() => {
-            this.#session.handle({ type: 'replies', replies }, this.now);
+            this.#report({ type: 'replies', replies });
           });
         },
         report: (report) => {

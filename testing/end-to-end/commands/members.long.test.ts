@@ -260,7 +260,7 @@ async function asking<Answer>(
   address: string,
   ask: (status: StatusClient) => Promise<Answer>,
 ): Promise<Answer> {
-  const status = new StatusClient([address]);
+  const status = new StatusClient(address);
   try {
     return await ask(status);
   } finally {

@@ -83,6 +83,26 @@ test('a frozen proxy is reported in plain words, with the nodes if they are know
   expect(nothing).toEqual({ status: 3, out: '', err: `relevo: ${endpoint} does not answer\n` });
 });
 
+test("doctor checks a client's NODES against its proxy", async () => {
+  const { cluster, endpoint } = await ownCluster({ nodes: 1 });
+  const other = await ownCluster({ nodes: 1 });
+  const doctor = async (nodes: string | undefined, ...options: string[]) => {
+    const environment = { RELEVO_ENDPOINTS: endpoint, NODES: nodes };
+    const { status, out } = await relevo(['doctor', ...options], { environment });
+    return `${status} ${/.*list of nodes.*/.exec(out)?.[0]}`;
+  };
+  const [own, foreign] = [cluster, other.cluster].map(
+    ({ environment }) => environment.RELEVO_NODES,
+  );
+
+  expect(await doctor(own)).toMatch(/^\d ok .* can be reached, in the cluster of the proxy$/);
+  expect(await doctor(foreign)).toMatch(/^1 BAD .* is not a node of the proxy's cluster/);
+  expect(await doctor(undefined)).toMatch(/not checked: NODES is not set/);
+  expect(await doctor(own, '--endpoints', endpoint)).toMatch(/not checked: .* in the same place/);
+  await other.cluster.kill('ada');
+  expect(await doctor(foreign)).toMatch(/^1 warn .*nothing listens at/);
+});
+
 test('a watch that outlives the proxy warns with its next change', async () => {
   const { cluster, environment, connect } = await ownCluster({ nodes: 1 });
   const stop = new AbortController();
@@ -124,8 +144,8 @@ test('a prompt keeps to its own cluster, whatever NODES says', async () => {
   expect(await informed('set a 1')).toMatch(/^warning: .*\nOK/);
   expect(await local('set b 1')).toMatch(/^warning: .*\nOK/);
   expect(await ignorant('set c 1 --timeout 1s')).toContain('Nothing was changed');
-  expect(await onlyConnected(`import ${file} --yes`)).toContain('need the status of the cluster');
-  expect((await (await connect('ada')).range({ all: true })).count).toBe(2);
+  expect(await onlyConnected(`import ${file} --yes`)).toMatch(/^warning: the nodes answer/);
+  expect((await (await connect('ada')).range({ all: true })).count).toBe(3);
   expect((await (await other.connect()).range({ all: true })).count).toBe(0);
 });
 

@@ -2,7 +2,9 @@
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { Relevo, RelevoError } from '#library/index.js';
+import { Addresses } from '#library/session/addresses.js';
 import { argumentsFor, LIBRARY_METHODS } from '#library/testing/library-methods.js';
+import { Relay } from '../../etcd/relay.js';
 import { afterTest, idleCluster, leaderOf, ownCluster, until, untilLive } from '../fixture.js';
 import { ADA, ownClusterWithUsers, READER, WITH_TLS_AND_USERS } from '../security/clusters.js';
 
@@ -39,6 +41,31 @@ test.each(['kill', 'pause'] as const)(
     expect([mirror.get('n'), lock.signal.aborted]).toEqual(['3', false]);
   },
 );
+
+test('behind a load balancer, a lock outlives a frozen proxy, and a connection that dies silently', async () => {
+  const { cluster, endpoint } = await ownCluster({ nodes: 1, proxies: 2 });
+  const [first, second] = cluster.proxies;
+  const balancer = await Relay.open(endpoint);
+  const client = await Relevo.connect(balancer.address, { proxyOnly: true });
+  afterTest(() => client.close(0).then(() => balancer.close()));
+  const lock = await client.lock('job');
+
+  balancer.target = second?.address ?? '';
+  cluster.pause(first?.name ?? '');
+  expect([await client.increment('n', 1, { lock }), client.peer?.name]).toEqual([1, second?.name]);
+  balancer.dropResponses();
+  expect([await client.increment('n', 1, { lock }), lock.signal.aborted]).toEqual([2, false]);
+});
+
+test('a client that has made no call outlives its proxy', async () => {
+  const { cluster, endpoint } = await ownCluster({ nodes: 1 });
+  const knownAddresses = new Addresses([endpoint]);
+  const client = new Relevo(endpoint, { knownAddresses });
+  afterTest(() => client.close(0));
+  await until('the client knows the node', () => knownAddresses.nodes.length > 0);
+  await cluster.kill('proxy');
+  expect([await client.increment('n'), client.peer?.name]).toEqual([1, 'ada']);
+});
 
 test('with DIRECT_CLIENTS=false, a write waits for the proxy, and the error names the setting', async () => {
   const environment = { DIRECT_CLIENTS: 'false' };

@@ -9,8 +9,13 @@ import {
   type Request,
   type Welcome,
 } from '#core/envelope/frames.js';
+import { Addresses } from '#library/session/addresses.js';
 import { ClientSession } from '#library/session/session.js';
-import { SESSION_DEFAULTS, type SessionEvent } from '#library/session/session-types.js';
+import {
+  SESSION_DEFAULTS,
+  type LinkEvent,
+  type SessionEvent,
+} from '#library/session/session-types.js';
 import { replies, WELCOME, welcomes } from '../inputs/frames.js';
 import { weighted } from '../inputs/mutations.js';
 import { holds, type Target } from '../target.js';
@@ -57,7 +62,9 @@ class Caller {
   readonly session: ClientSession;
   now = 5_000;
   hasSucceeded = false;
-  #state: 'apart' | 'dialling' | 'up' = 'apart';
+  /** Whether each open connection has been greeted. */
+  readonly #links = new Map<number, boolean>();
+  #turn = 0;
   #calls = 0;
   #newest = 0;
   #closed = 0;
@@ -65,16 +72,15 @@ class Caller {
 
   constructor(endpoints: number) {
     this.session = new ClientSession(
-      { ...CONFIG, endpoints: ['one', 'other'].slice(0, endpoints) },
+      { ...CONFIG, addresses: new Addresses(['one', 'other'].slice(0, endpoints)) },
       {
-        dial: () => {
-          holds(this.#state === 'apart', () => 'it dials while it is connected');
-          this.#state = 'dialling';
+        dial: (id) => {
+          this.#links.set(id, false);
+          holds(this.#links.size <= 1 + 2 * endpoints, () => 'its connections pile up');
         },
-        hangUp: () => {
-          this.#state = 'apart';
-        },
-        send: (requests) => {
+        hangUp: (id) => this.#links.delete(id),
+        send: (id, requests) => {
+          holds(this.#links.get(id) === true, () => 'it sends without a connection');
           this.#sent(requests);
         },
         settle: (call, { outcome }) => {
@@ -95,24 +101,25 @@ class Caller {
   }
 
   say(said: Said): void {
+    // The server takes turns among the open connections.
+    const [id, isGreeted] = [...this.#links][(this.#turn += 1) % this.#links.size] ?? [0, null];
+    const report = (event: LinkEvent): void => this.handle({ type: 'link', id, event });
     switch (said.say) {
       case 'welcome':
-        if (this.#state !== 'dialling') return;
-        this.#state = 'up';
-        this.handle({ type: 'connected', welcome: said.welcome });
+        if (isGreeted !== false) return;
+        this.#links.set(id, true);
+        report({ type: 'connected', welcome: said.welcome });
         return;
       case 'lost':
-        if (this.#state === 'apart') return;
-        this.#state = 'apart';
-        this.handle({ type: 'lost', reason: 'it broke', rejected: said.rejected });
+        report({ type: 'lost', reason: 'it broke', rejected: said.rejected });
         return;
       case 'replies': {
-        if (this.#state !== 'up') return;
+        if (isGreeted !== true) return;
         const received = said.replies.map((reply) => ({
           ...reply,
           id: this.#newest + 1 - reply.id,
         }));
-        this.handle({ type: 'replies', replies: received.filter(({ id }) => id >= 0) });
+        report({ type: 'replies', replies: received.filter((reply) => reply.id >= 0) });
         return;
       }
       case 'call': {
@@ -159,7 +166,6 @@ class Caller {
   }
 
   #sent(requests: readonly Request[]): void {
-    holds(this.#state === 'up', () => 'it sends without a connection');
     bytesOfAll(encodeRequests, requests);
     for (const { id } of requests) this.#newest = Math.max(this.#newest, id);
   }

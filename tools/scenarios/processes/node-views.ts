@@ -29,7 +29,7 @@ export class NodeViews {
   constructor({ nodes }: Cluster) {
     this.#nodes = nodes.map((node) => ({
       node,
-      status: new StatusClient([node.address]),
+      status: new StatusClient(node.address),
       lastState: null,
     }));
   }

@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
 import { MemberList } from '#proto/generated/relevo/v1/admin.js';
 import { evaluateHealth, unknownNodeState, type ClusterView } from '#runtime/rpc/admin/admin.js';
@@ -30,6 +31,11 @@ function viewOf(servedBy: string, origin = 7, addresses = NODES, clusterId = 'ou
 
 const failure = (code: status) => new NoAnswer('it is gone', { cause: { code } });
 
+async function until(isDone: () => boolean): Promise<void> {
+  do await pause(10);
+  while (!isDone());
+}
+
 /** What each address answers. Nothing listens at any other. */
 let servers: Map<string, ClusterView | Error | Promise<ClusterView>>;
 let asked: string[];
@@ -42,16 +48,13 @@ beforeEach(() => {
 
 function open(settings: Partial<ConstructorParameters<typeof ClusterStatus>[0]> = {}) {
   const usual = { endpoints: [PROXY], nodes: [], proxyOnly: false, tls: null, clusterId: null };
-  return new ClusterStatus({ ...usual, plaintext: 'loopback', ...settings }, (addresses) => ({
+  return new ClusterStatus({ ...usual, plaintext: 'loopback', ...settings }, (address) => ({
     read: () => {
-      asked.push(...addresses);
-      const [answer = failure(status.UNAVAILABLE)] = addresses.flatMap(
-        (at) => servers.get(at) ?? [],
-      );
+      asked.push(address);
+      const answer = servers.get(address) ?? failure(status.UNAVAILABLE);
       return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer);
     },
-    members: () =>
-      Promise.resolve({ ...MemberList.decode(new Uint8Array(0)), clusterId: addresses.join() }),
+    members: () => Promise.resolve({ ...MemberList.decode(new Uint8Array(0)), clusterId: address }),
     hashKeys: () => Promise.reject(new Error('not used')),
     close: () => undefined,
   }));
@@ -98,7 +101,7 @@ test('the nodes of two clusters are not shown as one', async () => {
   servers.delete(PROXY);
   servers.set(CY, viewOf('cy', 8));
   const { nodes } = await open({ nodes: NODES }).read(TIMEOUT_MS);
-  expect(nodes.map(({ state }) => state?.origin)).toEqual([7, 7, undefined]);
+  expect(['7,7,', ',,8']).toContain(nodes.map(({ state }) => state?.origin).join());
 });
 
 test.each([
@@ -119,9 +122,37 @@ test('nodes on other machines need TLS, or the permission for plaintext', () => 
 test('a proxy before the nodes in the endpoints is missed, and asked again', async () => {
   const cluster = open({ endpoints: [PROXY, 'localhost:6787', BOB] });
   servers.delete(PROXY);
+  servers.set('localhost:6787', viewOf('ada'));
   expect((await cluster.read(TIMEOUT_MS)).proxyProblem).toBe('it is gone');
   servers.set(PROXY, viewOf('proxy'));
   expect((await cluster.read(TIMEOUT_MS)).servedBy).toBe('proxy');
+});
+
+test('a silent proxy is followed by the next, which is asked first from then on', async () => {
+  const cluster = open({ endpoints: [PROXY, '127.0.0.1:2380'] });
+  servers.set(PROXY, new Promise<ClusterView>(() => undefined));
+  servers.set('127.0.0.1:2380', viewOf('proxy'));
+  for (let read = 0; read < 2; read++)
+    expect(await cluster.read(TIMEOUT_MS)).not.toHaveProperty('proxyProblem');
+  expect(asked).toEqual([PROXY, '127.0.0.1:2380', '127.0.0.1:2380']);
+});
+
+test('a proxy that answers after its nodes is not called dead', async () => {
+  const nodeAsked = until(() => asked.includes(ADA));
+  servers.set(
+    PROXY,
+    nodeAsked.then(() => viewOf('proxy')),
+  );
+  expect(await open({ nodes: [ADA] }).read(TIMEOUT_MS)).not.toHaveProperty('proxyProblem');
+});
+
+test('a connection that has died silently is replaced by one to the same proxy', async () => {
+  const cluster = open();
+  await cluster.read(TIMEOUT_MS);
+  servers.set(PROXY, new Promise<ClusterView>(() => undefined));
+  const report = cluster.read(TIMEOUT_MS);
+  servers.set(PROXY, viewOf('proxy'));
+  expect(await report).not.toHaveProperty('proxyProblem');
 });
 
 test('a replaced node at the start of the endpoints is no lost proxy', async () => {

@@ -1,7 +1,5 @@
-import { once } from 'node:events';
-import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { Server, ServerCredentials, status, type sendUnaryData } from '@grpc/grpc-js';
-import { AdminService, ClusterResponse } from '#proto/generated/relevo/v1/admin.js';
+import { AdminService, type ClusterResponse } from '#proto/generated/relevo/v1/admin.js';
 import { NoAnswer, StatusClient } from './status-client.js';
 
 const listen = (server: Server): Promise<number> =>
@@ -19,7 +17,7 @@ test.each([
     respond({ code, details });
   server.addService({ cluster: AdminService.cluster }, { cluster });
   const address = `127.0.0.1:${await listen(server)}`;
-  const client = new StatusClient([address]);
+  const client = new StatusClient(address);
   const error = await client.read(3_600_000).catch((failure: unknown) => failure);
   client.close();
   server.forceShutdown();
@@ -28,23 +26,4 @@ test.each([
     'message',
     isOutage ? `there is no connection to ${address}` : details,
   );
-});
-
-test('an endpoint that accepts no connection does not use up the timeout', async () => {
-  const sockets: Socket[] = [];
-  const silent = createServer((socket) => sockets.push(socket)).listen(0, '127.0.0.1');
-  await once(silent, 'listening');
-  const server = new Server();
-  const cluster = (_: unknown, respond: sendUnaryData<ClusterResponse>): void =>
-    respond(null, { ...ClusterResponse.decode(new Uint8Array(0)), servedBy: 'second' });
-  server.addService({ cluster: AdminService.cluster }, { cluster });
-  const port = await listen(server);
-  const ports = [(silent.address() as AddressInfo).port, port];
-  const client = new StatusClient(ports.map((each) => `127.0.0.1:${each}`));
-  const { servedBy } = await client.read(3_600_000);
-  client.close();
-  server.forceShutdown();
-  silent.close();
-  for (const socket of sockets) socket.destroy();
-  expect(servedBy).toBe('second');
 });

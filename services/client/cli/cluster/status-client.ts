@@ -1,15 +1,9 @@
 /**
- * The client of the gRPC service `Admin`: cluster status, members and key checksums. These unary
- * calls do not use the library's envelope stream, so this class does its own failover between the endpoints.
+ * The client of the gRPC service `Admin` at one address: cluster status, members and key checksums. `ClusterStatus`
+ * chooses the address.
  */
 import { promisify } from 'node:util';
-import {
-  connectivityState,
-  Metadata,
-  status,
-  type CallOptions,
-  type ServiceError,
-} from '@grpc/grpc-js';
+import { Metadata, status, type CallOptions, type ServiceError } from '@grpc/grpc-js';
 import type { Profile, TlsIdentity } from '#runtime/tls/index.js';
 import { loadIdentity } from '#library/tls.js';
 import { adminClient, evaluateHealth, type ClusterView } from '#runtime/rpc/admin/admin.js';
@@ -36,7 +30,7 @@ export class WrongCluster extends Error {
   override readonly name = 'WrongCluster';
 }
 
-/** No endpoint answered; `cause` is the error of the last endpoint. */
+/** No endpoint answered; `cause` is the error of the last one. */
 export class StatusUnavailable extends Error {
   override readonly name = 'StatusUnavailable';
 }
@@ -45,7 +39,7 @@ export class StatusUnavailable extends Error {
 export class NoAnswer extends StatusUnavailable {
   /** True if the call has timed out. */
   get isSilent(): boolean {
-    return (this.cause as ServiceError).code === status.DEADLINE_EXCEEDED;
+    return (this.cause as ServiceError | undefined)?.code === status.DEADLINE_EXCEEDED;
   }
 }
 
@@ -62,45 +56,35 @@ type UnaryCall<Response> = (
   done: (error: Error | null, response: Response) => void,
 ) => unknown;
 
-/** An endpoint that accepts no connection within this time is asked after the others. */
-const CONNECT_TIMEOUT_MS = 700;
-
 export class StatusClient {
-  readonly #endpoints: readonly string[];
+  readonly #address: string;
   readonly #clusterId: string | null;
   readonly #identity: TlsIdentity | null;
-  readonly #clients: readonly AdminClient[];
-  /** The endpoint that answered last. It is asked first. */
-  #preferredIndex = 0;
+  readonly #client: AdminClient;
 
   /**
    * `tls` is null for plaintext connections. `clusterId` is the cluster that must answer, or null for any. Throws a
    * TlsProblem if the TLS files are not valid.
    */
-  constructor(
-    endpoints: readonly string[],
-    tls: Profile | null = null,
-    clusterId: string | null = null,
-  ) {
-    this.#endpoints = endpoints;
+  constructor(address: string, tls: Profile | null = null, clusterId: string | null = null) {
+    this.#address = address;
     this.#clusterId = clusterId;
     this.#identity = tls === null ? null : loadIdentity(tls);
-    this.#clients = endpoints.map((endpoint) => adminClient(endpoint, this.#identity));
+    this.#client = adminClient(address, this.#identity);
   }
 
   /**
-   * Waits at most `timeoutMs` for each endpoint. All texts in the answer are safe for a terminal. Rejects with a
+   * All texts in the answer are safe for a terminal. Rejects with a
    * `StatusUnavailable`, or with a `WrongCluster`.
    */
   async read(timeoutMs: number): Promise<ClusterView> {
-    const response = await this.#callWithFailover<ClusterResponse>(
-      timeoutMs,
-      (client, options, done) => client.cluster({}, new Metadata(), options, done),
+    const response = await this.#call<ClusterResponse>(timeoutMs, (client, options, done) =>
+      client.cluster({}, new Metadata(), options, done),
     );
     const view = toClusterView(response);
     if (matchesCluster(response.clusterId, this.#clusterId ?? '')) return view;
     throw new WrongCluster(
-      `${this.#endpoints[this.#preferredIndex] ?? ''} belongs to cluster ${view.clusterId}, but the cluster of this directory ` +
+      `${this.#address} belongs to cluster ${view.clusterId}, but the cluster of this directory ` +
         `is ${this.#clusterId}; choose one with --endpoints HOST:PORT`,
     );
   }
@@ -109,63 +93,39 @@ export class StatusClient {
   async members(timeoutMs: number, token?: string): Promise<MemberList> {
     // `read` throws if the endpoint belongs to another cluster.
     if (this.#clusterId !== null) await this.read(timeoutMs);
-    return this.#callWithFailover(timeoutMs, (client, options, done) =>
+    return this.#call(timeoutMs, (client, options, done) =>
       client.listMembers({}, metadataOf({ token }), options, done),
     );
   }
 
   /** Gets the checksum of one node's keys. Rejects with `StatusUnavailable` or `AdminRefused`. */
   hashKeys(request: HashKeysRequest, timeoutMs: number, token?: string): Promise<HashKeysResponse> {
-    return this.#callWithFailover(timeoutMs, (client, options, done) =>
+    return this.#call(timeoutMs, (client, options, done) =>
       client.hashKeys(request, metadataOf({ token }), options, done),
     );
   }
 
   close(): void {
-    for (const client of this.#clients) client.close();
+    this.#client.close();
     this.#identity?.close();
   }
 
-  /** Tries the endpoints in turn until one answers. An endpoint that is slow to connect is tried last. */
-  async #callWithFailover<Response>(
-    timeoutMs: number,
-    call: UnaryCall<Response>,
-  ): Promise<Response> {
-    let lastError: unknown = 'there are no endpoints';
-    const failures: { isOutage: boolean; text: string }[] = [];
-    const endpointCount = this.#clients.length;
-    const clients = [...this.#clients.entries()];
-    const order = [
-      ...clients.slice(this.#preferredIndex),
-      ...clients.slice(0, this.#preferredIndex),
-    ];
-    for (const [attempt, [index, client]] of order.entries()) {
-      // The loop also visits the slow endpoints that it appends. At that second visit they get the whole timeout.
-      const isLastChance = endpointCount === 1 || attempt >= endpointCount;
-      if (!isLastChance && (await isSlowToConnect(client, timeoutMs))) {
-        order.push([index, client]);
-        continue;
-      }
-      try {
-        const response = await promisify(call)(client, { deadline: Date.now() + timeoutMs });
-        this.#preferredIndex = index;
-        return escapeStrings(response);
-      } catch (error) {
-        // The next endpoint would refuse too.
-        if (readOutcome(error) === 'refused')
-          throw new AdminRefused(describeError(error), { cause: error });
-        const advice = explainWrongServer(
-          this.#endpoints[index] ?? '',
-          (error as Partial<ServiceError>).details ?? '',
-        );
-        const outage = describeOutage(this.#endpoints[index] ?? '', error as ServiceError);
-        failures.push({ isOutage: outage !== null, text: outage ?? describeError(error) });
-        lastError = advice === null ? error : new WrongCluster(advice);
-      }
+  async #call<Response>(timeoutMs: number, call: UnaryCall<Response>): Promise<Response> {
+    try {
+      return escapeStrings(
+        await promisify(call)(this.#client, { deadline: Date.now() + timeoutMs }),
+      );
+    } catch (cause) {
+      if (readOutcome(cause) === 'refused') throw new AdminRefused(describeError(cause), { cause });
+      const advice = explainWrongServer(
+        this.#address,
+        (cause as Partial<ServiceError>).details ?? '',
+      );
+      if (advice !== null) throw new WrongCluster(advice);
+      const outage = describeOutage(this.#address, cause as ServiceError);
+      if (outage !== null) throw new NoAnswer(outage, { cause });
+      throw new StatusUnavailable(describeError(cause), { cause });
     }
-    if (lastError instanceof WrongCluster) throw lastError;
-    const Failure = failures.every(({ isOutage }) => isOutage) ? NoAnswer : StatusUnavailable;
-    throw new Failure(failures.map(({ text }) => text).join('; '), { cause: lastError });
   }
 }
 
@@ -179,20 +139,6 @@ function describeOutage(address: string, error: ServiceError): string | null {
   if (error.details.includes('Name resolution')) return `the name of ${address} does not resolve`;
   const { refused, message } = streamEnd(address, error);
   return refused ? message : `there is no connection to ${address}`;
-}
-
-/** Whether the endpoint neither accepts nor refuses a connection in time. */
-async function isSlowToConnect(client: AdminClient, timeoutMs: number): Promise<boolean> {
-  const channel = client.getChannel();
-  const deadline = Date.now() + Math.min(CONNECT_TIMEOUT_MS, timeoutMs);
-  for (;;) {
-    const state = channel.getConnectivityState(/* tryToConnect */ true);
-    if (state !== connectivityState.IDLE && state !== connectivityState.CONNECTING) return false;
-    const timeoutFailure = await new Promise((resolve) =>
-      channel.watchConnectivityState(state, deadline, resolve),
-    );
-    if (timeoutFailure !== undefined) return true;
-  }
 }
 
 /** Returns the connected node that claims to lead in the highest term, or null if there is none. */

@@ -25,6 +25,7 @@ import {
   tryLoadProfiles,
   type Profiles,
 } from '../doctor/certificates.js';
+import { checkClientNodes } from '../doctor/client-nodes.js';
 import { checkClocks, checkHealth, checkIdentity, checkNonMembers } from '../doctor/cluster.js';
 import {
   combineNodeViews,
@@ -43,9 +44,9 @@ import {
 } from '../doctor/finding.js';
 import { checkReachability, type Target } from '../doctor/reachability.js';
 import { ExitCode, exitCodeForHealth, UsageError } from '../exit-code.js';
-import { isFromNode } from '../cluster/cluster-status.js';
 import { adviseOnProxy } from '../cluster/outage-advice.js';
 import { StatusUnavailable } from '../cluster/status-client.js';
+import { welcomeOf } from '../cluster/status-search.js';
 import type { Command } from '../command.js';
 
 const ROLES: readonly HostRole[] = ['node', 'proxy', 'client'];
@@ -63,7 +64,7 @@ export const doctor: Command<[], DoctorOptions> = {
   options(parser) {
     parser.option(
       '--as <role>',
-      'the role of this host: node or proxy (checks the settings of that service), or client (checks RELEVO_ENDPOINTS); default: detected from its settings',
+      'the role of this host: node or proxy (checks the settings of that service), or client (checks RELEVO_ENDPOINTS and NODES); default: detected from its settings',
     );
   },
   async run(invocation, _args, options) {
@@ -205,7 +206,7 @@ async function checkCluster(
     const findings = [
       checkClocks(answers),
       reportNoAnswer(answers),
-      ...checkSettings(plan, answers),
+      ...(await checkSettings(invocation, plan, answers)),
     ];
     return { findings, view: null, isUnavailable: true };
   }
@@ -224,7 +225,8 @@ async function checkCluster(
 
   const findings = [checkClocks(answers)];
   // Two clusters have two lists of members, and NODES may be right for either.
-  if (view.conflict === undefined) findings.push(...checkSettings(plan, answers));
+  if (view.conflict === undefined)
+    findings.push(...(await checkSettings(invocation, plan, answers)));
   findings.push(
     ...checkHealth(view),
     ...checkNonMembers(view, formatCommand),
@@ -238,7 +240,7 @@ async function checkCluster(
 async function askEndpoints({ cli, settings }: Invocation): Promise<ClusterView[]> {
   const answers = await Promise.allSettled(
     settings.endpoints.map(async (endpoint) => {
-      const reader = cli.openStatus([endpoint], settings.tls, null);
+      const reader = cli.openStatus(endpoint, settings.tls, null);
       return reader.read(STATUS_TIMEOUT_MS).finally(() => reader.close());
     }),
   );
@@ -251,7 +253,8 @@ async function checkWithoutProxy(
   answers: readonly Answer[],
 ): Promise<DoctorReport | null> {
   const views = viewsOf(answers);
-  if (views.length === answers.length || !views.every(isFromNode)) return null;
+  if (views.length === answers.length || views.some((view) => welcomeOf(view).nodeId === 0))
+    return null;
 
   const view = await invocation.status(STATUS_TIMEOUT_MS).catch(() => null);
   if (view?.proxyProblem === undefined) return null;
@@ -282,7 +285,7 @@ async function queryTargets(
   try {
     const readers = addresses.map((address) => ({
       address,
-      reader: invocation.cli.openStatus([address], profiles.client, clusterId),
+      reader: invocation.cli.openStatus(address, profiles.client, clusterId),
     }));
     return await Promise.all(readers.map(({ reader, address }) => queryStatus(reader, address)));
   } catch (error) {
@@ -306,11 +309,13 @@ function reportNoAnswer([first]: readonly Answer[]): Finding {
 }
 
 /** Compares CLUSTER_NAME and NODES with the answers. */
-function checkSettings(plan: AskProxies | AskNodes, answers: readonly Answer[]): Finding[] {
+async function checkSettings(
+  invocation: Invocation,
+  plan: AskProxies | AskNodes,
+  answers: readonly Answer[],
+): Promise<Finding[]> {
   if (plan.kind === 'ask-nodes') return checkIdentity(plan.expected, answers);
-  const why =
-    'a client has no NODES setting; on the host of a service, use --as node or --as proxy';
-  return [skippedFinding('list of nodes', why)];
+  return checkClientNodes(invocation, viewsOf(answers)[0] ?? null);
 }
 
 /** Loads the settings of the role. Throws a ConfigError that names all mistakes, as the service itself would. */

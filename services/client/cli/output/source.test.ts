@@ -73,7 +73,7 @@ test('with a launcher, a status that never arrives costs only the role', async (
   const world = terminal();
   expect(await sourceOf(world, [1], launcher)).toBe(' (from leader ada)');
 
-  const reader = world.openStatus([], null, null);
+  const reader = world.openStatus('', null, null);
   world.openStatus = () => ({ ...reader, read: () => new Promise(() => undefined) });
   expect(await sourceOf(world, [1], launcher)).toBe(' (from ada)');
 });

@@ -119,7 +119,7 @@ test('without an answer at the end it claims nothing; a terminal shows the pause
 });
 
 test('it works without the state of the nodes, and ends after --seconds', async () => {
-  const status = world.openStatus([], null, null);
+  const status = world.openStatus('', null, null);
   world.openStatus = () => ({ ...status, read: () => Promise.reject(new StatusUnavailable('no')) });
   const { exit, out } = await world.run('probe', '--seconds', '1');
   expect(out.match(/cannot read the state of the nodes: no\n/g)).toHaveLength(1);

@@ -5,7 +5,7 @@ import { TestWorld } from '../testing/test-world.js';
 test('an undo refuses if the proxy dies just before its checks', async () => {
   const world = new TestWorld();
   for (const value of ['old', 'new']) await world.run('set', 'a', value);
-  const reader = world.openStatus([], null, null);
+  const reader = world.openStatus('', null, null);
   world.openStatus = () => ({ ...reader, read: () => Promise.reject(new NoAnswer('it is gone')) });
 
   const { exit, err } = await world.run('undo', '--rev', '3', '--yes');

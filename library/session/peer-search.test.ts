@@ -1,12 +1,12 @@
-/** A client goes on at a node while no proxy serves, and returns. All times are simulated. */
+/** A client finds the best connection among its proxies and their nodes. All times are simulated. */
 import { RequestKind } from '#core/envelope/frames.js';
-import { NODES, Servers, type Behaviour } from '../testing/servers.js';
-import { ONCE, type SessionConfig } from './session-types.js';
+import { NODES, Servers, type Behaviour, type ServersConfig } from '../testing/servers.js';
+import { ONCE } from './session-types.js';
 
 const A_NODE = expect.stringMatching(/^(ada|bob|cy)$/) as string;
 
 /** The client has made one write through its first endpoint. */
-function connected(config: Partial<SessionConfig> = {}, proxyOnly = false): Servers {
+function connected(config: ServersConfig = {}, proxyOnly = false): Servers {
   const servers = new Servers(config, proxyOnly);
   expect(servers.write().result).toBe(config.endpoints?.[0] ?? 'proxy');
   return servers;
@@ -49,7 +49,7 @@ describe.each([
     }
     servers.set('serves', 'proxy').pass(5_000);
     expect([servers.own?.address, servers.spare]).toEqual(['proxy', null]);
-    expect(servers.session.isAtLastResort).toBe(false);
+    expect(servers.session.search.link?.isLastResort).toBe(false);
   });
 
   test.each([
@@ -93,11 +93,70 @@ describe.each([
   });
 });
 
+describe.each([
+  ['with nodes', false],
+  ['with the option proxyOnly', true],
+])('a new connection to the same address, %s,', (_, proxyOnly) => {
+  const behindBalancer = (): Servers => connected({}, proxyOnly).set('silent', ...NODES);
+
+  test.each([
+    ['no-leader', 250],
+    ['stopping', 20],
+    ['silent', 650],
+  ] as const)('replaces one to a proxy that is %s within %i ms', (behaviour, msMax) => {
+    const servers = behindBalancer().set(behaviour, 'proxy');
+    servers.routes.set('proxy', 'proxy2');
+    const { result, tookMs } = servers.write();
+    expect([result, servers.spare]).toEqual(['proxy2', null]);
+    expect(tookMs).toBeLessThan(msMax);
+    expect(servers.received.at(-1)?.request).toMatchObject({ session: 9, sequence: 2 });
+  });
+
+  test('replaces one that died silently, also under a watch', () => {
+    const servers = behindBalancer();
+    servers.start({ kind: RequestKind.watch, streams: true });
+    servers.pass(10);
+    const dead = Object.assign(servers.own ?? {}, { isStalled: true });
+    servers.pass(1_000);
+    expect(servers.own).not.toBe(dead);
+    expect(servers.received.at(-1)?.request.kind).toBe(RequestKind.watch);
+  });
+
+  test('is dialled again while a balancer still chooses the frozen proxy', () => {
+    const servers = behindBalancer().set('silent', 'proxy');
+    const callId = servers.start();
+    servers.pass(1_000);
+    servers.routes.set('proxy', 'proxy2');
+    servers.pass(500);
+    expect([servers.settled.get(callId)?.outcome, servers.spare]).toEqual(['ok', null]);
+  });
+
+  test('replaces one whose proxy answers only pings, if it leads to another proxy', () => {
+    const servers = behindBalancer().set('only-pings', 'proxy');
+    const link = servers.own;
+    expect([servers.write({ timeoutMs: 30_000 }).result, servers.own]).toEqual(['timeout', link]);
+    expect(servers.dials).toEqual(['proxy', 'proxy', 'proxy', 'proxy']);
+    servers.routes.set('proxy', 'proxy2');
+    expect(servers.write({ timeoutMs: 30_000 }).result).toBe('proxy2');
+  });
+
+  test('does not replace one that moves bytes', () => {
+    const servers = behindBalancer();
+    const link = Object.assign(servers.own ?? {}, { isStalled: true });
+    servers.start({ timeoutMs: 30_000 });
+    for (let ms = 0; ms < 20_000; ms += 100) {
+      servers.pass(100);
+      servers.report(servers.own, { type: 'receiving' });
+    }
+    expect([servers.own, servers.dials]).toEqual([link, ['proxy']]);
+  });
+});
+
 describe('no request goes past a proxy', () => {
-  test('that serves, even if one connection to it is slow', () => {
+  test('that serves, if one connection to it is dead', () => {
     const servers = connected();
     Object.assign(servers.own ?? {}, { isStalled: true });
-    expect(servers.write().result).toBe('timeout');
+    expect(servers.write().result).toBe('proxy');
     expect(new Set(servers.dials)).toEqual(new Set(['proxy']));
   });
 
@@ -182,7 +241,7 @@ describe('a learned address', () => {
   test('follows the members, at the proxy and at a node', () => {
     const servers = connected().announce({ nodes: 'dee' }, 'proxy', 'dee');
     expect(servers.set('dead', 'proxy').write().result).toBe('dee');
-    servers.announce({ nodes: 'dee,eve' }, 'dee').set('dead', 'dee');
+    servers.announce({ nodes: 'dee,eve' }, 'dee', 'eve').set('dead', 'dee');
     expect(servers.write().result).toBe('eve');
   });
 
@@ -225,9 +284,11 @@ describe('a client that starts during the outage', () => {
   });
 
   test('checks its nodes if it knows their cluster', () => {
-    const nodesOf = { clusterId: 'relevo-1', origin: 78 };
-    const servers = new Servers({ nodes: NODES, nodesOf }).set('dead', 'proxy');
+    const { welcome } = connected().session.search.link ?? {};
+    const servers = new Servers().set('dead', 'proxy');
+    if (welcome) servers.addresses.learn('proxy', { ...welcome, origin: 78 });
     expect([servers.write().result, servers.received]).toEqual(['timeout', []]);
+    expect(servers.dials).toContain('ada');
   });
 });
 
@@ -254,7 +315,10 @@ describe('a client that lists only nodes', () => {
       const servers = new Servers({ endpoints: [first, second] }).announce({ nodes }, second);
       expect(servers.set(behaviour, first).write().result).toBe(second);
       servers.pass(5_000);
-      expect([servers.dials, servers.session.isAtLastResort]).toEqual([[first, second], false]);
+      expect([servers.dials, servers.session.search.link?.isLastResort]).toEqual([
+        [first, second],
+        false,
+      ]);
     });
   });
 
@@ -283,8 +347,7 @@ describe('among many clients', () => {
     const servers = connected().set('silent', 'proxy');
     servers.start();
     while (servers.spare === null) servers.pass(1);
-    for (let step = 0; step < 2; step++)
-      servers.handle({ type: 'spare', event: { type: 'receiving' } });
+    for (let step = 0; step < 2; step++) servers.report(servers.spare, { type: 'receiving' });
     servers.pass(3_000);
     expect(servers.dials).toEqual(['proxy', 'proxy']);
   });
@@ -294,7 +357,7 @@ describe('among many clients', () => {
       .set('dead', 'proxy')
       .set('silent', ...NODES);
     while (!NODES.includes(servers.spare?.address ?? '')) servers.pass(1);
-    servers.handle({ type: 'spare', event: { type: 'receiving' } });
+    servers.report(servers.spare, { type: 'receiving' });
     const dials = servers.dials.length;
     servers.pass(400);
     expect(servers.dials).toHaveLength(dials);
@@ -326,6 +389,28 @@ test('a write without a session gets its answer before the client returns', () =
   servers.pass(100);
   servers.set('serves', node).pass(5);
   expect([servers.settled.get(callId)?.outcome, servers.own?.address]).toEqual(['ok', 'proxy']);
+});
+
+test('a slow transfer at a node ends before the client returns', () => {
+  const { servers, node } = atNode();
+  const link = Object.assign(servers.own ?? {}, { isStalled: true });
+  const callId = servers.start({ timeoutMs: 30_000 });
+  for (let ms = 0; ms < 10_000; ms += 100) {
+    servers.pass(100);
+    servers.report(servers.own, { type: 'receiving' });
+    if (ms === 500) servers.set('serves', 'proxy');
+  }
+  link.isStalled = false;
+  servers.pass(1);
+  expect([servers.settled.get(callId)?.outcome, servers.own?.address]).toEqual(['ok', node]);
+  servers.pass(2_000);
+  expect(servers.own?.address).toBe('proxy');
+});
+
+test('a client does not spin between proxies that answer pings, but refuse its call', () => {
+  const servers = connected({ endpoints: ['proxy', 'proxy2'] });
+  expect(servers.set('refuses-calls', 'proxy', 'proxy2').write().result).toBe('timeout');
+  expect(servers.dials.length).toBeLessThan(20);
 });
 
 test('the error of a client that reaches nothing names the proxy, and then each node', () => {

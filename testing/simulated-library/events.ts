@@ -30,6 +30,10 @@ export const EVENTS = [
   'job runs without a proxy',
   'another cluster at a learned address',
   'call succeeds without a proxy',
+  'first call without a proxy',
+  'connections forgotten',
+  'bad proxy behind a balancer',
+  'large value on a slow line',
 ] as const;
 
 export type LibraryEvent = (typeof EVENTS)[number];

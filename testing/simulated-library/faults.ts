@@ -36,6 +36,8 @@ export class ProgramFaults {
     const strikes = [
       () => this.#pause(random.pick(this.hosts)),
       () => this.#deafen(random.pick(this.hosts), random.exponential(2_000)),
+      () => random.pick(this.hosts).line.forgetConnections(),
+      () => this.#slowDown(random.pick(this.hosts)),
       () => this.#loseNextAnswer(),
       () => this.#loseNextAnswer(),
     ];
@@ -48,6 +50,11 @@ export class ProgramFaults {
     if (this.#random.chance(0.7)) host.freeze();
     else host.sleep();
     this.#endAfter(this.#random.between(100, 6_000), () => host.resume());
+  }
+
+  #slowDown({ line }: Host): void {
+    line.bytesPerMs = this.#random.pick([1, 10]);
+    this.#endAfter(this.#random.between(500, 5_000), () => (line.bytesPerMs = Infinity));
   }
 
   #disturbLogin(host: Host): void {

@@ -4,7 +4,8 @@ import type { Link, LinkEvents, Transport } from '#library/transport.js';
 import { welcomeOf } from '#simulator/cluster/node/config.js';
 import { Process, type Signal } from '#simulator/cluster/process.js';
 import type { Platform, Timer } from './globals.js';
-import type { LibraryWorld } from './world.js';
+import { Line } from './line.js';
+import { BALANCER, type LibraryWorld } from './world.js';
 
 /** Why a dial fails if no process has the name of the endpoint. */
 export const UNKNOWN_HOST = 'the host was not found';
@@ -14,6 +15,7 @@ export class Host extends Process implements Platform, Transport {
   readonly timers = new Set<Timer>();
   /** The links that are open or being dialled, by their streams. */
   readonly links = new Map<number, LinkEvents>();
+  readonly line = new Line(this);
   /** How many links have opened so far. */
   connections = 0;
   /** It is false if the clock is wrong, or from the first pause on. */
@@ -84,10 +86,20 @@ export class Host extends Process implements Platform, Transport {
     this.wait(ms).then(work).catch(this.world.fail);
   }
 
-  /** An endpoint is the name of a proxy or of a node, or an address that they have reported. */
+  startBackgroundTimer(ms: number, run: () => void): () => void {
+    const timer = this.startTimer(ms, run).unref();
+    return () => timer.clear();
+  }
+
+  /** An endpoint is the balancer, the name of a proxy or of a node, or an address that they have reported. */
   dial(endpoint: string, events: LinkEvents): Link {
+    return this.line.carry(events, (lineEvents) => this.#connect(endpoint, lineEvents));
+  }
+
+  #connect(endpoint: string, events: LinkEvents): Link {
     const { world } = this;
-    const target = world.processAt(endpoint);
+    const target =
+      endpoint === BALANCER ? this.random.pick(world.behindBalancer) : world.processAt(endpoint);
     if (target === undefined) {
       const lookup = this.startTimer(1, () => events.lost(UNKNOWN_HOST, false));
       return { send: () => undefined, close: () => lookup.clear() };

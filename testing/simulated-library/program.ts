@@ -7,7 +7,7 @@ import { addressOf } from '#simulator/cluster/node/config.js';
 import type { Process } from '#simulator/cluster/process.js';
 import type { Random } from '#simulator/cluster/random.js';
 import { UNKNOWN_HOST, type Host } from './host.js';
-import type { LibraryWorld } from './world.js';
+import { BALANCER, type LibraryWorld } from './world.js';
 
 export type Setup = 'right' | 'wrong endpoint' | 'wrong password';
 
@@ -33,6 +33,7 @@ export class Program {
   readonly world: LibraryWorld;
   readonly random: Random;
   readonly client: Relevo;
+  readonly endpoints: readonly string[];
   /** The client's default timeout. */
   readonly timeoutMs: number;
   /** Whether it prefers the proxies, and goes on without them. */
@@ -61,7 +62,8 @@ export class Program {
     const { random } = this;
     const namesOf = (servers: readonly Process[]) =>
       random.shuffle(servers.map(({ name }) => name));
-    const proxies = random.chance(0.8) ? namesOf(world.proxies) : [];
+    const allProxies = random.chance(0.4) ? [BALANCER] : namesOf(world.proxies);
+    const proxies = random.chance(0.8) ? allProxies : [];
     const names = [
       ...proxies,
       ...(proxies.length === 0 || random.chance(0.2) ? namesOf(world.nodes) : []),
@@ -70,6 +72,7 @@ export class Program {
     this.usesLastResort = setup === 'right' && proxies.length > 0 && !proxyOnly;
     if (random.chance(0.3)) host.foreignAddress = addressOf(random.pick(world.nodes).id);
     const endpoints = setup === 'wrong endpoint' ? ['nowhere'] : names;
+    this.endpoints = endpoints;
     const password = setup === 'wrong password' ? 'wrong' : passwordOf('ada');
     const user = world.plan.hasUsers === true ? { name: 'ada', password } : undefined;
     this.client = new Relevo(endpoints, { timeoutMs: this.timeoutMs, user, proxyOnly }, host);

@@ -1,13 +1,14 @@
 /**
  * Runs one seed. Programs start, work and close at random times, under faults. Then the faults end. The remaining
  * programs must finish their calls without the help of `close`, and their watches and mirrors must catch up. At
- * last they must outlive their proxies.
+ * last they must outlive their proxies, and bad connections.
  */
 import process from 'node:process';
 import { RelevoError } from '#library/error.js';
 import { Administrator } from '#simulator/cluster/etcd-api/administrator.js';
 import { Trace } from '#simulator/cluster/index.js';
 import { PropertyBroken } from '#simulator/cluster/invariants/index.js';
+import { outliveConnections } from './bad-connections.js';
 import { connectRepeatedly } from './connects.js';
 import { ProgramFaults } from './faults.js';
 import { mirror, watch } from './followers.js';
@@ -97,7 +98,8 @@ class Run {
     await this.#mustEnd('watches and mirrors catch up', ({ isOpen, followers }) =>
       isOpen && [...followers].some((hasAll) => !hasAll()) ? ['behind'] : [],
     );
-    await outliveProxies(world, this.#programs);
+    await outliveProxies(world, this.#programs, () => this.#startIdle(++lastHost));
+    await outliveConnections(world, this.#programs);
 
     for (const program of this.#programs) program.closeAfter(0);
     await this.#mustEnd('close ends each call', (program) =>
@@ -116,6 +118,16 @@ class Run {
     const setup = number === PROGRAMS ? mistake : 'right';
     host.spawn(random.below(number * 1_000), () => this.#start(new Program(host, setup)));
     return host;
+  }
+
+  async #startIdle(number: number): Promise<Program> {
+    const host = new Host(this.world, number, 'idle');
+    const started = new Promise<Program>((resolve) => {
+      host.spawn(0, () => resolve(new Program(host, 'right')));
+    });
+    await this.world.advance(1);
+    this.#programs.push(await started);
+    return started;
   }
 
   #start(program: Program): void {

@@ -5,36 +5,35 @@ import type { LibraryWorld } from './world.js';
 
 const RETURN_MS_MAX = 10_000;
 /** A proxy has told its clients about the nodes by then, and their timeouts have recovered from earlier faults. */
-const CALM_MS = 3_000;
+export const CALM_MS = 3_000;
 const CALL_TIMEOUT_MS = 15_000;
 
-export async function outliveProxies(world: LibraryWorld, all: readonly Program[]): Promise<void> {
+/** `startIdle` starts a program that makes no call by itself. */
+export async function outliveProxies(
+  world: LibraryWorld,
+  all: readonly Program[],
+  startIdle: () => Promise<Program>,
+): Promise<void> {
   const programs = all.filter(({ isOpen, usesLastResort }) => isOpen && usesLastResort);
-  const needsLogins = (): boolean =>
-    world.nodes.some(({ replica }) => replica?.store.auth.enabled === true);
-  const neededLogins = needsLogins();
+  const neededLogins = needsLogins(world);
   await callFromEach(world, programs);
   await expectAtProxy(world, programs);
+  const idle = await startIdle();
   await world.advance(CALM_MS);
+  if (idle.usesLastResort) {
+    programs.push(idle);
+    world.note('first call without a proxy');
+  }
 
   const freezes = world.random.chance(0.5);
   for (const proxy of world.proxies) {
     if (freezes) proxy.freeze();
     else proxy.crash('is switched off');
   }
-  for (const [program, error] of await callFromEach(world, programs)) {
-    // A login also fails if the administrator sets the password while it is checked. A program closes at any moment.
-    // And some worlds have sessions that are no longer than this test's pause; real ones last a minute.
-    // Enabling logins ends all sessions too.
-    const mayLackSession = world.plan.sessionTimeoutMs <= CALM_MS || needsLogins() !== neededLogins;
-    const isExcused =
-      error?.outcome === 'refused' ||
-      !program.isOpen ||
-      (error?.code === 'session-expired' && mayLackSession);
-    const hasFailed = error !== null && !isExcused;
-    program.check('a program outlives its proxies', !hasFailed, error?.message ?? '');
-    if (error === null) world.note('call succeeds without a proxy');
-  }
+  if (
+    await expectCallsToSucceed(world, programs, 'a program outlives its proxies', '', neededLogins)
+  )
+    world.note('call succeeds without a proxy');
 
   for (const proxy of world.proxies) {
     if (freezes) proxy.resume();
@@ -43,11 +42,38 @@ export async function outliveProxies(world: LibraryWorld, all: readonly Program[
   await expectAtProxy(world, programs);
 }
 
-async function callFromEach(world: LibraryWorld, programs: readonly Program[]) {
+const needsLogins = ({ nodes }: LibraryWorld): boolean =>
+  nodes.some(({ replica }) => replica?.store.auth.enabled === true);
+
+/** Lets each program put `value`. Returns whether any call has succeeded. */
+export async function expectCallsToSucceed(
+  world: LibraryWorld,
+  programs: readonly Program[],
+  property: string,
+  value = '',
+  neededLogins = needsLogins(world),
+): Promise<boolean> {
+  const errors = await callFromEach(world, programs, value);
+  for (const [program, error] of errors) {
+    // A login also fails if the administrator sets the password while it is checked. A program closes at any moment.
+    // And some worlds have sessions that are no longer than this test's pause; real ones last a minute.
+    // Enabling logins ends all sessions too.
+    const mayLackSession =
+      world.plan.sessionTimeoutMs <= CALM_MS || needsLogins(world) !== neededLogins;
+    const isExcused =
+      error?.outcome === 'refused' ||
+      !program.isOpen ||
+      (error?.code === 'session-expired' && mayLackSession);
+    program.check(property, error === null || isExcused, error?.message ?? '');
+  }
+  return [...errors.values()].includes(null);
+}
+
+async function callFromEach(world: LibraryWorld, programs: readonly Program[], value = '') {
   const errors = new Map<Program, RelevoError | null>();
   for (const program of programs) {
     const { client, host } = program;
-    const put = () => client.put(`last-run/${host.name}`, '', { timeoutMs: CALL_TIMEOUT_MS });
+    const put = () => client.put(`last-run/${host.name}`, value, { timeoutMs: CALL_TIMEOUT_MS });
     host.spawn(0, async () => {
       const result = await program.call('put', CALL_TIMEOUT_MS, put);
       errors.set(program, result instanceof RelevoError ? result : null);

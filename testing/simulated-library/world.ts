@@ -26,6 +26,9 @@ const CLUSTER_FAULTS: readonly FaultKind[] = [
   'hold-streams',
 ];
 
+/** The address of a load balancer in front of all proxies. */
+export const BALANCER = 'balancer';
+
 /** One callback of a program, with the ticks and promises that follow from it. */
 interface Turn {
   readonly platform: Platform;
@@ -36,6 +39,8 @@ interface Turn {
 export class LibraryWorld extends World {
   /** Some worlds have a faultless cluster and network. Then nothing excuses a delay. */
   readonly isFaultless = this.plan.strikes.length === 0;
+  /** The processes to which `BALANCER` leads new connections. It does not check their health by itself. */
+  behindBalancer: readonly Process[] = this.proxies;
   readonly #turns: Turn[] = [];
   #failure: Error | null = null;
 

@@ -31,10 +31,14 @@ export const TOPICS = {
     'Atomic updates':
       'transaction, counter, compare and swap, concurrent writes, race, several keys',
     'Locks and elections': 'distributed lock, one worker runs a job',
-    Leases: 'service discovery, register',
-    "Your team's settings": 'feature flags, shared configuration',
     'Errors and retries': 'timeout, duplicate write, applied twice, exactly once, idempotent',
     'Other languages': 'Java, Rust, Ruby, PHP, dotnet, programming language',
+  },
+  "Your team's settings": {
+    'Staging and production': 'feature flags, shared configuration',
+    'Environment variables for any program': 'envconsul, restart after a change',
+    'Files and shell scripts': 'confd, reload a configuration file',
+    'Service discovery': 'register, health check',
   },
   'Data files': {
     'Data files':

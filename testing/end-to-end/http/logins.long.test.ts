@@ -104,6 +104,23 @@ test('a password is ignored while logins are off, and ends when it is changed', 
   expect((await poll).status).toBe(401);
 });
 
+test('a request id holds over a new login of its user', async () => {
+  const { endpoint, connect } = await sharedCluster(WITH_USERS);
+  const { auth } = await connect(undefined, { user: ROOT });
+  const user = { name: 'retrier', password: 'password' };
+  await auth.addUser(user.name, user.password);
+  await auth.grantRole(user.name, ADA.name);
+  const { token } = await postTo(endpoint, 'auth/authenticate', user);
+  const { session } = await postTo(endpoint, 'relevo/session/open', {}, { authorization: token });
+  const http = httpClient(endpoint, {
+    ...basic(user),
+    'relevo-request-id': `${String(session)}:1`,
+  });
+  expect((await http('POST kv/app/retried?add=1')).text).toBe('1');
+  await auth.setPassword(user.name, user.password);
+  expect((await http('POST kv/app/retried?add=1')).text).toBe('1');
+});
+
 test('a long poll shares no answer with another user, and ends with its right', async () => {
   const { endpoint, cluster, connect } = await sharedCluster(WITH_USERS);
   const { auth } = await connect(undefined, { user: ROOT });

@@ -268,6 +268,15 @@ test('the proxy asks for a body only if the head is right, and stores no part of
   expect((await http(`GET ${key}`)).text).toBe('whole');
 });
 
+test.each([
+  ['a space', 'a b', /^HTTP\/1.1 400[^]*percent-encode/],
+  ['a long key', 'a'.repeat(66_000), /^HTTP\/1.1 431[^]*64 KiB/],
+])('a URL with %s gets an error that names the cause', async (_, key, answer) => {
+  const { socket, received } = rawConnection((await start()).endpoint);
+  socket.write(`PUT /v1/kv/${key} HTTP/1.1\r\nhost: a\r\n\r\n`);
+  expect(await received(/advice/)).toMatch(answer);
+});
+
 test('the gateway still asks for a body', async () => {
   const { socket, received } = rawConnection((await start()).endpoint);
   socket.write(

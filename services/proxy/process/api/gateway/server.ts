@@ -15,6 +15,7 @@ import type { GrpcServer } from '#runtime/rpc/server/grpc-server.js';
 import { answerAfterHalfClose, cancelAtHalfClose } from '#runtime/telemetry/half-close.js';
 import { guardedHttp, HTTP_OPTIONS, send } from '#runtime/telemetry/index.js';
 import type { Endpoint } from '../dispatch.js';
+import { answerParseError } from '../http/parse-errors.js';
 import { answerCall } from './calls.js';
 import { addCorsHeaders, checkOrigin } from './headers.js';
 import { createRefusal, GatewayResponse } from './responses.js';
@@ -68,7 +69,7 @@ export function createJsonGateway(
   const options = { ...HTTP_OPTIONS, IncomingMessage: restrictUpgrades(isWebSocket) };
   const listener = guardedHttp('the JSON gateway', handleRequest, limits.memory);
   const server = createServer(options, listener);
-  server.on('connection', keepPauses);
+  server.on('connection', keepPauses).on('clientError', answerParseError);
   server.on('checkContinue', (request, response) => {
     // Plain HTTP asks for a body only after it has checked the head.
     if (!isPlain(request)) response.writeContinue();

@@ -75,6 +75,7 @@ const STATUS_BY_GRPC_STATUS: Readonly<Partial<Record<Status, number>>> = {
 const ADVICE_BY_CODE: Readonly<Partial<Record<ErrorCode, string>>> = {
   'not-authenticated':
     'send a password (curl -u USER) or a token; a web page needs a token, unless CORS names its origin',
+  'login-failed': 'check both, or ask root for a new password',
   'key-not-found': 'write it with PUT',
   unimplemented: "times to live, counters and request ids need Relevo's own nodes",
   'too-large': 'store less, or raise MAX_REQUEST_BYTES',
@@ -130,7 +131,7 @@ function errorAnswer(
   headers?: OutgoingHttpHeaders,
 ): Answer {
   const reason = reasonOf(message);
-  const advice = message.slice(reason.length + 1).trim();
+  const advice = message.slice(reason.length + 1).trim() || `look up ${code} in docs/errors.md`;
   return {
     status,
     headers: {

@@ -136,6 +136,7 @@ const ERRORS = {
   415: 'The request has a `Content-Encoding`.',
   422: 'The answer does not fit into the memory of the proxy.',
   429: 'The proxy or the cluster is overloaded. Nothing has happened.',
+  431: 'The URL and the headers have more than 64 KiB.',
   500: 'The cluster has refused the request. Nothing has happened.',
   501: 'This needs the nodes of Relevo, and the proxy stands in front of etcd.',
   503: 'The cluster cannot serve the request now. Nothing has happened.',
@@ -143,7 +144,7 @@ const ERRORS = {
   520: 'The write may have happened.',
 };
 type ErrorStatus = keyof typeof ERRORS;
-const ANY_ERRORS: ErrorStatus[] = [400, 401, 403, 409, 412, 413, 415, 422, 429, 500, 501, 503];
+const ANY_ERRORS: ErrorStatus[] = [400, 401, 403, 409, 412, 413, 415, 422, 429, 431, 500, 501, 503];
 const WRITE_ERRORS: ErrorStatus[] = [507, 520];
 
 interface Operation {

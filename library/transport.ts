@@ -9,6 +9,7 @@ import { isLoopback, type TlsIdentity } from '#runtime/tls/index.js';
 import { PeerKind } from '#proto/generated/relevo/v1/envelope.js';
 import { dialEnvelopeStream, type EnvelopeStreamEvents } from '#runtime/rpc/envelope/dial.js';
 import { GREETING_TIMEOUT_MS } from '#runtime/rpc/transport/channel-options.js';
+import { RotatingNames } from '#runtime/rpc/transport/rotating-names.js';
 import type { Reply, Request, Welcome } from '#core/envelope/frames.js';
 import { PROGRAM } from '#core/identity/versions.js';
 
@@ -56,11 +57,16 @@ export function networkTransport(
   const kind = PeerKind.PEER_KIND_CLIENT;
   const greeting = { ...PROGRAM, kind, clusterId, name };
   const timeout = new ConnectTimeout(GREETING_TIMEOUT_MS);
+  const names = new RotatingNames();
   return {
     dial: (endpoint, events) => {
       const handlers: EnvelopeStreamEvents = {
         connecting: () => events.receiving?.(),
-        connected: (welcome) => events.connected(welcome),
+        connected: (welcome) => {
+          // Only the same proxy could deduplicate a retried write.
+          names.rotates = welcome.hasLocalSessions !== true;
+          events.connected(welcome);
+        },
         updated: (welcome) => events.updated?.(welcome),
         lost: (end) => events.lost(end.message, end.rejected),
         replies: (replies) => events.replies(replies),
@@ -68,7 +74,7 @@ export function networkTransport(
         // Nodes send their state only to proxies.
         state: () => undefined,
       };
-      return dialEnvelopeStream(endpoint, greeting, handlers, { identity, timeout });
+      return dialEnvelopeStream(endpoint, greeting, handlers, { identity, timeout, names });
     },
     startBackgroundTimer: (ms, run) => {
       const timer = realTimers.setTimeout(run, ms).unref();

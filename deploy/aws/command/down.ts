@@ -21,7 +21,10 @@ export async function down(ec2: Ec2, consent: Consent): Promise<void> {
     `Remove the cluster ${label}, with all its instances (${length}) and their data?`,
     consent,
   );
-  if (archived !== null) await stopArchiver(archived);
+  if (archived !== null) {
+    await stopWrites(archived, consent);
+    await stopArchiver(archived);
+  }
   console.log('Terminating the instances, and deleting the stack ...');
   await ec2.remove();
   rmSync(folder, { recursive: true, force: true });
@@ -43,18 +46,28 @@ async function warnOfStoppedArchive(cluster: Cluster): Promise<void> {
 }
 
 /**
- * The archiver saves its last changes when it stops, and needs the nodes for that. The writes must end first, because
- * programs could go on until the last node is terminated.
+ * Otherwise programs would go on writing after the archiver's stop, until the last node is terminated. The usual
+ * obstacle is a missing login, so the user sees the reason, and can still say no.
  */
-async function stopArchiver(cluster: Cluster): Promise<void> {
-  const steps = [
-    [cluster.client, 'relevo read-only on --timeout 10s', 'The cluster cannot be made read-only'],
-    [ARCHIVER_HOST, 'sudo systemctl stop relevo-archive', 'The archiver cannot be reached'],
-  ] as const;
-  for (const [host, line, problem] of steps) {
-    await cluster.runOrThrow(host, line).catch((error: unknown) => {
-      if (!(error instanceof Failure)) throw error;
-      console.log(`${problem}, so the archive may lack the last writes.`);
-    });
+async function stopWrites(cluster: Cluster, consent: Consent): Promise<void> {
+  try {
+    await cluster.runOrThrow(cluster.client, 'relevo read-only on --timeout 10s');
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    console.log(error.message);
+    console.log(
+      'WARNING: the cluster is not read-only, so the archive may lack the last writes. If it has users, set RELEVO_USER=root:PASSWORD.',
+    );
+    await confirm('Remove it anyway?', consent);
   }
+}
+
+/** The archiver saves its last changes when it stops, and needs the nodes for that. */
+async function stopArchiver(cluster: Cluster): Promise<void> {
+  await cluster
+    .runOrThrow(ARCHIVER_HOST, 'sudo systemctl stop relevo-archive')
+    .catch((error: unknown) => {
+      if (!(error instanceof Failure)) throw error;
+      console.log('The archiver cannot be reached, so the archive may lack the last writes.');
+    });
 }

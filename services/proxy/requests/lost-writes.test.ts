@@ -288,6 +288,11 @@ describe('after a loss', () => {
     expect(ask(afterLoss(), read(2, { kind, method }), at(2))).toEqual([code]);
   });
 
+  test('an operator can still stop the writes of the programs at the nodes', () => {
+    const request = write(2, 2, { method: METHODS.SetReadOnly.number });
+    expect(ask(afterLoss(), request, at(2))).toEqual(['']);
+  });
+
   test('a client does not take the refusal of a retry for the outcome of its first attempt', () => {
     const bench = afterLoss();
     bench.request(CLIENT, write(2));

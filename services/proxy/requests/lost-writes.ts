@@ -28,6 +28,7 @@ const OPERATOR_METHODS: readonly number[] = [
   METHODS.DescribeMembers,
   METHODS.ChangeMember,
   METHODS.TransferLeadership,
+  METHODS.SetReadOnly,
 ].map(({ number }) => number);
 const SESSION_KINDS: readonly number[] = [
   RequestKind.login,

@@ -1,4 +1,5 @@
 /** One wrong wall clock decides about no key, and its node does not stay the leader. */
+import { jest } from '@jest/globals';
 import { METHODS, type Method, type NewRequest } from '#core/api/methods.js';
 import { deadlineOf, encodeDeadline } from '#core/api/reserved.js';
 import { Outcome } from '#core/envelope/frames.js';
@@ -6,7 +7,7 @@ import { decode } from '#core/protobuf/index.js';
 import { encodeRequest } from '#library/session/encoded-request.js';
 import { PROXY, ScriptedCluster } from './testing/scripted-cluster.js';
 
-type Name = 'Range' | 'Put' | 'DeleteRange' | 'Modify' | 'LeaseTimeToLive';
+type Name = 'Range' | 'Put' | 'DeleteRange' | 'Modify' | 'LeaseTimeToLive' | 'SetReadOnly';
 
 const START_MS = 1.8e12;
 const HOUR_MS = 3_600_000;
@@ -137,6 +138,21 @@ test('a write with a range that arrives at a slow leader in doubt sees no due ke
   cluster.isolate();
   cluster.settle();
   expect(answer()).toMatchObject({ deleted: 0 });
+});
+
+test("a snapshot of a read-only cluster waits for the time, and does not use a node's wrong clock", () => {
+  for (const node of VOTERS) cluster.greetOthers(node, true);
+  expect(call('SetReadOnly', { isReadOnly: true })()).toMatchObject({ header: {} });
+  const begins = VOTERS.map((node) => jest.spyOn(cluster.node(node).store, 'beginDatabase'));
+  const times = () => begins.flatMap(({ mock }) => mock.calls.flat());
+  delayReports();
+  setErrors(5 * HOUR_MS);
+  cluster.send(PROXY, { ...encodeRequest('Snapshot', {}), credit: 1 << 20 });
+  expect(times()).toEqual([]);
+
+  cluster.isolate();
+  cluster.settle();
+  expect(times()).toEqual([expect.closeTo(trueMs(), -4)]);
 });
 
 test('clocks that step together cause no election, and no read sees a key that is due then', () => {

@@ -31,6 +31,7 @@ import {
   type Store,
   type Txn,
   type AnyOperation,
+  UNKNOWN_TIME_MS,
 } from '#core/kv/index.js';
 import type { NodeId } from '#core/raft/index.js';
 import { ANONYMOUS, NO_BYTES, type ReadEvidence, type Request } from '#core/envelope/frames.js';
@@ -501,9 +502,9 @@ export class ReadHandler {
 
   /** Returns true if the read would see a due key. It then waits for another attempt, or has ended. */
   #waitForDueKeys(read: WaitingRead, { store, leadership }: AnswerContext, now: number): boolean {
-    const { operation, linearizable, leaderTimeMs = 0 } = read;
+    const { linearizable, leaderTimeMs = 0 } = read;
     if (leaderTimeMs < store.earliestDeadlineMs || !linearizable) return false;
-    const keys = store.findDueKeys(listKeysRead(operation, store), leaderTimeMs);
+    const keys = store.findDueKeys(listKeysRead(read, store), leaderTimeMs);
     if (keys === null) return false;
 
     if (leadership === null) this.dueKeys.add(keys);
@@ -658,10 +659,11 @@ function isRead(operation: AnyOperation | Refused): operation is WaitingRead['op
 
 /**
  * A watch shows the log, in which a due key still exists. A snapshot of a read-only cluster would wait in vain, so it
- * carries such keys with their deadlines.
+ * carries such keys with their deadlines. It waits only for the leader's time, from which their times to live count.
  */
-function listKeysRead(operation: WaitingRead['operation'], { isReadOnly }: Store): KeyRange[] {
-  if (operation.kind === 'save-snapshot') return isReadOnly ? [] : [{ key: '\0', end: '\0' }];
+function listKeysRead({ operation, leaderTimeMs }: WaitingRead, { isReadOnly }: Store): KeyRange[] {
+  if (operation.kind === 'save-snapshot')
+    return isReadOnly && leaderTimeMs !== UNKNOWN_TIME_MS ? [] : [{ key: '\0', end: '\0' }];
   return operation.kind === 'range' || operation.kind === 'txn' ? listKeyRanges(operation) : [];
 }
 

@@ -92,6 +92,21 @@ export function backoffMs({ retryMsMin, retryMsMax }: Backoff, retries: number):
   return Math.min(retryMsMax, retryMsMin * 2 ** retries);
 }
 
+/**
+ * Whether a call that waits for room should be sent once more. A read-only cluster will most likely refuse it again,
+ * so that answer needs time too. Otherwise the caller would get a timeout with an unknown outcome.
+ */
+export function hasTimeForRetry(
+  config: SessionConfig,
+  { attempts, deadline }: PendingCall,
+  { code }: Reply,
+  now: number,
+): boolean {
+  const pauseMs = backoffMs(config, attempts - 1);
+  const answerMs = code === 'read-only' ? pauseMs : 0;
+  return now + pauseMs + answerMs < deadline;
+}
+
 export type FailureOutcome = Exclude<Settlement['outcome'], 'ok'>;
 
 /** The outcome of a call that ends without a reply: it timed out, was cancelled, or the client was closed. */

@@ -326,6 +326,14 @@ describe('outcomes', () => {
     expect(bench.outcome(2)).toMatch(/^unknown read-only/);
   });
 
+  test('a write to a read-only cluster is not sent so late that its outcome would be unknown', () => {
+    const bench = new Bench().open();
+    bench.write(1, 60);
+    bench.reply(bench.take()[0], { outcome: Outcome.notDone, code: 'read-only' });
+    bench.pass(100);
+    expect(bench.outcome(1)).toBe('not-done read-only');
+  });
+
   test('refusals are passed on', () => {
     const bench = new Bench().open();
     bench.write(1);

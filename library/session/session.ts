@@ -27,6 +27,7 @@ import { PeerSearch, type Connection } from './peer-search.js';
 import { LostWrites } from './lost-writes.js';
 import {
   backoffMs,
+  hasTimeForRetry,
   isRejection,
   shouldRetry,
   shouldRetryWatch,
@@ -484,7 +485,7 @@ export class ClientSession {
       (!call.isUnsafeToRetry && shouldRetry(reply, this.#peerIsNode()));
     if (isRetryable) {
       this.#queue.postpone(call, this.#retryAt(call, now));
-    } else if (shouldWaitForRoom(call, reply) && this.#retryAt(call, now) < call.deadline) {
+    } else if (shouldWaitForRoom(call, reply) && hasTimeForRetry(this.#config, call, reply, now)) {
       this.#queue.waitForRoom(call, this.#retryAt(call, now));
     } else if (reply.code === 'session-expired' && call.isWrite) {
       this.#onSessionExpired(call, reply);

@@ -78,14 +78,17 @@ async function competeWithRetries(candidacy: Candidacy, options: LockOptions, sh
   locks.waits.add(wait);
 
   let candidate: Candidate | undefined;
+  let readOnlyError: RelevoError | undefined;
   try {
     for (;;) {
       try {
         // The key of the previous attempt would stand before the new one, until its lease expires.
         await candidate?.release(deadline.cancellingOptions());
         candidate = await Candidate.create(candidacy, options.ttl, deadline);
+        readOnlyError = undefined;
         return { candidate, hasWon: await candidate.compete(shouldWait) };
       } catch (error) {
+        if (hasCode(error, 'read-only')) readOnlyError = error;
         const { signal } = deadline.cancellingOptions();
         if (!shouldRetry(error, locks, shouldWait) || signal.aborted) throw error;
         await sleepUnlessAborted(RETRY_MS, signal);
@@ -97,7 +100,7 @@ async function competeWithRetries(candidacy: Candidacy, options: LockOptions, sh
       withHolder(deadline.explain(error), candidacy, candidate?.revision ?? NOT_ENTERED),
       candidate?.release({ timeoutMs: WITHDRAW_TIMEOUT_MS }).catch(() => undefined),
     ]);
-    throw explained;
+    throw readOnlyError === undefined ? explained : withReason(explained, readOnlyError.reason);
   } finally {
     locks.waits.delete(wait);
   }
@@ -128,12 +131,13 @@ async function withHolder(
     () => null,
   );
   const holder = read?.pairs[0];
-  if (holder === undefined) return error;
-  return new RelevoError(
-    'timeout',
-    'not-done',
-    `${error.message}: ${describeHolder(name, holder)}`,
-  );
+  return holder === undefined ? error : withReason(error, describeHolder(name, holder));
+}
+
+/** Says why a wait has timed out. Any other error stays as it is. */
+function withReason(error: unknown, reason: string): unknown {
+  if (!hasCode(error, 'timeout')) return error;
+  return new RelevoError('timeout', 'not-done', `${error.message}: ${reason}`);
 }
 
 /** Runs `work`, and releases the lock. It resolves only if the lock was held all the time. */

@@ -20,6 +20,7 @@ test('it closes each entrance, survives a failover and a restart, and shows itse
   const refusal = { code: 'read-only', outcome: 'not-done' };
   for (const each of [client, await connect('ada'), await connect('bob')])
     await expect(each.put('k', 'lost', { timeoutMs: 700 })).rejects.toMatchObject(refusal);
+  await expect(client.lock('job', { timeoutMs: 2_000 })).rejects.toThrow(/read-only/);
   const { status, text } = await post(endpoint, 'kv/put', { key: 'aw==' });
   expect(`${status} ${text}`).toMatch(/^503 .*relevo read-only off/);
 

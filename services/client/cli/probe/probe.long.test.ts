@@ -96,6 +96,17 @@ test('a write without an answer has failed, and is found later', async () => {
   expect(exit).toBe(1);
 });
 
+test('the last read does not claim that writes continue', async () => {
+  const { out } = await probe(['--timeout', '1s'], async () => {
+    world.node.mute = true;
+    await untilSent(1);
+    await new Promise((resolve) => setImmediate(resolve));
+    world.node.mute = false;
+  });
+  expect(out).toMatch(/write 1 failed.*\n.* was applied, once\n/);
+  expect(out).not.toContain('writes continue');
+});
+
 test('it writes on while reads wait, but replaces no value that it has not read', async () => {
   world.node.ignoresReads = true;
   const { out } = await probe([], () => untilSent(4));

@@ -62,6 +62,8 @@ export class Probe {
   /** Cancels the requests that are still in flight `FINISH_TIMEOUT_MS` after the stop signal. */
   readonly #requestAbort = new AbortController();
   readonly #callOptions: Required<CallOptions>;
+  /** A read does not end the pause of a failed write, because a read-only or full cluster still answers reads. */
+  #hasLastWriteFailed = false;
 
   constructor(invocation: Invocation, client: RelevoClient, options: ProbeOptions) {
     this.#invocation = invocation;
@@ -127,11 +129,13 @@ export class Probe {
       const { outcome } = error;
       if (outcome === 'refused' && write.number === 1) throw error;
       this.#ledger.recordFailure(write, outcome);
+      this.#hasLastWriteFailed = true;
       const reason = this.#describeFailure(error);
       this.#report([{ event: 'write-failed', write: write.number, outcome, reason }]);
       return false;
     }
     this.#ledger.recordSuccess(write);
+    this.#hasLastWriteFailed = false;
     this.#report(this.#pauses.onSuccess(this.#now()));
     return true;
   }
@@ -157,7 +161,8 @@ export class Probe {
       const stored = new Map(
         pairs.map(({ keyText, text, version }) => [keyText, { version, value: text }]),
       );
-      this.#report([...this.#pauses.onSuccess(this.#now()), ...this.#ledger.check(stored)]);
+      if (!this.#hasLastWriteFailed) this.#report(this.#pauses.onSuccess(this.#now()));
+      this.#report(this.#ledger.check(stored));
       return true;
     } catch (error) {
       if (!(error instanceof RelevoError)) throw error;

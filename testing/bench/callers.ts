@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { makeValues, type Content } from './values.js';
 
 export type Load = {
-  /** The kind of operation, by its name in kinds.go. */
+  /** The kind of operation, by its name in kinds.go, or over HTTP in http.go. */
   readonly kind: string;
   /** The number of keys, watches or leases, depending on the kind. */
   readonly keys: number;
@@ -19,9 +19,11 @@ export type Load = {
   readonly input?: string;
   /**
    * The number of connections that share the watches of the kind `events`, or the callers of a
-   * Node program. Default: 1.
+   * Node program, or the number of addresses of the kind `polls`. Default: 1.
    */
   readonly clients?: number;
+  /** Over TLS, the callers of HTTP choose its version 2. */
+  readonly http2?: true;
 } & Pace;
 
 /** Each caller sends a request when it has its last response. With an interval, requests do not wait for responses. */
@@ -29,14 +31,22 @@ type Pace =
   | { readonly callers: number }
   | { readonly intervalMs: number; readonly timeoutMs: number };
 
+/** Relevo's plain HTTP, etcd's JSON gateway, or the API of Consul. */
+export type HttpApi = 'plain' | 'gateway' | 'consul';
+
 /** How the callers reach a system. */
 export interface Access {
   readonly endpoints: readonly string[];
+  /** Default: gRPC. */
+  readonly api?: HttpApi;
   /** The certificates of a client, if the system has TLS. */
   readonly tlsDirectory?: string | undefined;
   readonly user?: string;
   readonly password?: string;
 }
+
+/** The password of all users of a system with logins. */
+export const PASSWORD = 'benchmark';
 
 /** A program with its arguments. */
 export type CommandLine = readonly [program: string, ...args: string[]];

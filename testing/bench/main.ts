@@ -11,6 +11,7 @@ import { buildCallers, installEtcd3, RESULTS } from './builds.js';
 import type { CommandLine } from './callers.js';
 import wrapAnsi from 'wrap-ansi';
 import { CASES, DEFAULT_CASES, type Case } from './cases.js';
+import { consulVersion } from './consul.js';
 import { delayLoopback, measureRoundTripMs } from './delay.js';
 import { EtcdCluster } from './etcd/etcd-cluster.js';
 import { HOW_TO_BUILD, NEWEST_ETCD } from './etcd/go-programs.js';
@@ -18,7 +19,9 @@ import { measureCase } from './measurement.js';
 import { measureReplay } from './replay.js';
 import { formatReport } from './report.js';
 import {
+  CONSUL,
   isOnlyEtcd,
+  isOurs,
   needsEtcd,
   prepareSystem,
   systemsOf,
@@ -27,7 +30,7 @@ import {
 } from './systems.js';
 import { measureRows } from './table/measurement.js';
 import { formatRows, type Measured } from './table/report.js';
-import { ROWS, type Row } from './table/rows.js';
+import { isOverHttp, ROWS, type Row } from './table/rows.js';
 
 interface Options {
   readonly cases: readonly Case[];
@@ -61,6 +64,7 @@ Systems:
   etcd          three members of etcd
   etcd:30/150   the same, with this heartbeat and election timeout in ms
   grpc-proxy    etcd's own proxy in front of etcd
+  consul        three servers of the Consul on the PATH, only for --table 'http-*'
   proxy:COMMIT  the proxy of a commit, or of ".", in front of etcd
 Settings follow a commit after commas: HEAD,LOG_LEVEL=debug
 In a failover, etcd also runs as etcd:30/150 and as etcd:10/50.
@@ -114,7 +118,10 @@ async function compare(names: readonly string[], options: Options): Promise<void
   const { cases, table, delay, etcd } = options;
   const missing = delay === undefined ? [] : missingFor(new Set(['network', 'delay']), null);
   if (missing.length > 0) refuse(missing.join('; '));
-  const versions = checkTools(names.some(needsEtcd) ? etcd : null);
+  const hasConsul = names.includes(CONSUL);
+  if (hasConsul && table?.some(isOverHttp) !== true)
+    throw new Error("Consul runs only in the rows of HTTP; add --table 'http-*'");
+  const versions = checkTools(names.some(needsEtcd) ? etcd : null, hasConsul);
   const systems = new Map(names.map((name) => [name, prepareSystem(name, etcd)]));
   const goCallers: CommandLine = [buildCallers()];
   const needsEtcd3 =
@@ -157,7 +164,7 @@ async function printTable(
   try {
     for await (const [{ name, title }, samples] of measureRows(rows, plan)) {
       console.error(`measured ${name} (${measured.push([title, samples])} of ${rows.length})`);
-      const ours = [...samples].flatMap(([system, each]) => (isOnlyEtcd(system) ? [] : each));
+      const ours = [...samples].flatMap(([system, each]) => (isOurs(system) ? each : []));
       if (ours.some(({ failed }) => failed > 0)) process.exitCode = 1;
     }
   } finally {
@@ -198,15 +205,19 @@ async function printCases(
   }
 }
 
-/** Returns the versions of Node and etcd. Ends the process if a tool is missing. */
-function checkTools(etcd: string | null): string {
+/** Returns the versions of Node, etcd and Consul. Ends the process if a tool is missing. */
+function checkTools(etcd: string | null, hasConsul: boolean): string {
   if (spawnSync('go', ['version']).status !== 0) {
     refuse("the load comes from etcd's Go client, but Go is missing; see https://go.dev/dl");
   }
-  const node = `Node ${process.versions.node}`;
-  if (etcd === null) return node;
-  const version = EtcdCluster.installed(etcd) ?? refuse(`${etcd} is missing; ${HOW_TO_BUILD}`);
-  return `${node}, etcd ${version}`;
+  const versions = [`Node ${process.versions.node}`];
+  if (etcd !== null) {
+    const version = EtcdCluster.installed(etcd) ?? refuse(`${etcd} is missing; ${HOW_TO_BUILD}`);
+    versions.push(`etcd ${version}`);
+  }
+  if (hasConsul)
+    versions.push(`Consul ${consulVersion() ?? refuse('consul is missing; conda-forge has it')}`);
+  return versions.join(', ');
 }
 
 function refuse(reason: string): never {

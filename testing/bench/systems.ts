@@ -1,4 +1,5 @@
-/** The systems that the benchmark compares. Each has three nodes, and serves etcd's API. */
+/** The systems that the benchmark compares. Each has three nodes, and all but Consul serve etcd's API. */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { CertificateDirectory } from '#runtime/tls/authority/index.js';
@@ -7,13 +8,17 @@ import type { Relevo } from '#library/index.js';
 import { ClusterProcess, type Cluster } from '#tools/cluster/index.js';
 import { choosePort } from '#tools/cluster/ports.js';
 import { buildCommit } from './builds.js';
+import type { HttpApi } from './callers.js';
 import type { Case } from './cases.js';
+import { startConsul } from './consul.js';
 import { EtcdCluster, untilItAnswers } from './etcd/etcd-cluster.js';
 import { proxyFor } from './etcd/etcd-proxy.js';
 import { sumOfMetric } from './metrics.js';
 
 export interface System {
   readonly endpoints: readonly string[];
+  /** The best API that it has for HTTP. */
+  readonly httpApi: HttpApi;
   /** The addresses for maintenance: all members of etcd, also behind a proxy. */
   readonly adminEndpoints: readonly string[];
   /** The certificates of a client, if the system has TLS. */
@@ -53,7 +58,10 @@ const ETCD = /^etcd(?::(\d+)\/(\d+))?$/;
 /** etcd's defaults are 100 and 1,000 ms. They would decide its pause, and they are easy to change. */
 const TUNED_ETCD = ['etcd:30/150', 'etcd:10/50'];
 
-/** Whether the system has no process of Relevo. */
+/** It runs only in the rows `http-*` of the table. */
+export const CONSUL = 'consul';
+
+/** Whether the system is etcd without a process of Relevo. */
 export const isOnlyEtcd = (name: string): boolean => ETCD.test(name) || name === 'grpc-proxy';
 
 /** Returns the systems that a case compares. In a failover, etcd also runs with short timeouts. */
@@ -61,6 +69,8 @@ export function systemsOf({ fault }: Pick<Case, 'fault'>, names: readonly string
   const addsTuned = (fault === 'kill' || fault === 'freeze') && names.includes('etcd');
   return [...new Set([...names, ...(addsTuned ? TUNED_ETCD : [])])];
 }
+
+export const isOurs = (name: string): boolean => !isOnlyEtcd(name) && name !== CONSUL;
 
 export const needsEtcd = (name: string): boolean => isOnlyEtcd(name) || name.startsWith(PROXY);
 
@@ -78,6 +88,9 @@ export function prepareSystem(name: string, etcd: string): StartSystem {
     return async (directory, { tls } = {}) =>
       etcdSystem(await startEtcd(etcd, directory, tls, flags), tls);
   }
+  if (name === CONSUL)
+    return async (directory, { tls = false } = {}) =>
+      startConsul(directory, tls ? await makeCertificates(directory) : null);
   if (name === 'grpc-proxy')
     return async (directory) => startGrpcProxy(await startEtcd(etcd, directory));
   const [revision = '', ...assignments] = name.replace(PROXY, '').split(',');
@@ -115,6 +128,7 @@ async function startRelevo(
   const nodes = cluster.nodes.map(({ process }) => process);
   return {
     endpoints: cluster.endpoints,
+    httpApi: httpApiOf(build),
     adminEndpoints: cluster.endpoints,
     tlsDirectory: cluster.tlsDirectory,
     build,
@@ -132,6 +146,21 @@ async function startRelevo(
   };
 }
 
+const httpApiOf = (build: string): HttpApi =>
+  existsSync(join(build, 'services/proxy/process/api/http')) ? 'plain' : 'gateway';
+
+/** For a system of others. Returns the path of the server's files without their extension, and the client's folder. */
+async function makeCertificates(directory: string): Promise<{ server: string; client: string }> {
+  await new CertificateDirectory(join(directory, 'tls'), TERMS).ensure([
+    { kind: 'proxy', name: 'server', hosts: ['127.0.0.1'] },
+    { kind: 'client', name: 'client', hosts: [] },
+  ]);
+  return {
+    server: join(directory, 'tls/proxies/server/server'),
+    client: join(directory, 'tls/clients/client'),
+  };
+}
+
 async function startEtcd(
   program: string,
   directory: string,
@@ -139,13 +168,7 @@ async function startEtcd(
   timeouts: readonly string[] = [],
 ): Promise<EtcdCluster> {
   const version = String(EtcdCluster.installed(program));
-  if (tls) {
-    await new CertificateDirectory(join(directory, 'tls'), TERMS).ensure([
-      { kind: 'proxy', name: 'etcd', hosts: ['127.0.0.1'] },
-      { kind: 'client', name: 'client', hosts: [] },
-    ]);
-  }
-  const server = join(directory, 'tls/proxies/etcd/server');
+  const server = tls ? (await makeCertificates(directory)).server : '';
   const tlsFlags = [`--cert-file=${server}.pem`, `--key-file=${server}.key`, '--peer-auto-tls'];
   const flags = [...timeouts, ...(tls ? tlsFlags : [])];
   return EtcdCluster.start(directory, version, { program, flags: () => flags, tls, peerTls: tls });
@@ -155,6 +178,7 @@ function etcdSystem(etcd: EtcdCluster, tls = false): System {
   const ports = etcd.addresses.map((address) => ({ httpPort: Number(address.split(':')[1]) }));
   return {
     endpoints: etcd.addresses,
+    httpApi: 'gateway',
     adminEndpoints: etcd.addresses,
     tlsDirectory: tls ? join(etcd.directory, '../tls/clients/client') : undefined,
     build: null,
@@ -175,7 +199,7 @@ function etcdSystem(etcd: EtcdCluster, tls = false): System {
 async function startProxy(build: string, settings: Settings, etcd: EtcdCluster): Promise<System> {
   const { address, process: proxy } = await proxyFor(etcd, 'proxy', settings);
   proxy.settings = { ...proxy.settings, program: join(build, 'dist/services/proxy/main.js') };
-  return { ...(await startInFront(etcd, proxy, address)), build };
+  return { ...(await startInFront(etcd, proxy, address)), build, httpApi: httpApiOf(build) };
 }
 
 async function startGrpcProxy(etcd: EtcdCluster): Promise<System> {

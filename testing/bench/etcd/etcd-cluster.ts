@@ -8,10 +8,11 @@ import { choosePort } from '#tools/cluster/ports.js';
 import { EtcdConnection } from './etcd-connection.js';
 
 /**
- * A shell script that runs etcd. A background shell kills etcd when the pipe from the parent closes,
+ * A shell script that runs a server. A background shell kills it when the pipe from the parent closes,
  * and removes the directory `$0`, if any.
  */
-const GUARD = 'exec 3<&0; { read _ <&3; kill -9 $$; test -z "$0" || rm -rf "$0"; } & exec "$@"';
+export const GUARD =
+  'exec 3<&0; { read _ <&3; kill -9 $$; test -z "$0" || rm -rf "$0"; } & exec "$@"';
 
 export interface EtcdClusterOptions {
   readonly program?: string;

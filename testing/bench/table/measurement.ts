@@ -1,12 +1,19 @@
 /** Measures the rows of the table. They share their clusters, because a start and a warm-up take longer than a row. */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { Callers, type Access, type CommandLine, type Load, type LoadResult } from '../callers.js';
+import {
+  Callers,
+  PASSWORD,
+  type Access,
+  type CommandLine,
+  type Load,
+  type LoadResult,
+} from '../callers.js';
 import { processesOf, startCpuClock, waitUntilIdle } from '../measurement.js';
 import type { Sample } from '../report.js';
-import { hasTls, type StartSystem, type System } from '../systems.js';
+import { CONSUL, hasTls, isOurs, needsEtcd, type StartSystem, type System } from '../systems.js';
 import { takeTurns } from '../turns.js';
-import type { Row } from './rows.js';
+import { isOverHttp, type Row } from './rows.js';
 
 export interface TablePlan {
   readonly systems: ReadonlyMap<string, StartSystem>;
@@ -29,7 +36,6 @@ const RAMP_MS = 100;
 const ROW_WARM_UP_MS = 1_000;
 const NEW_CLUSTER_MS = 3_000;
 const WARM_UP: Load = { kind: 'get50', keys: 100, valueBytes: 100, callers: 20 };
-const PASSWORD = 'benchmark';
 
 /** Yields each row as soon as it is measured. */
 export async function* measureRows(
@@ -39,8 +45,15 @@ export async function* measureRows(
   for (const cluster of new Set(rows.map((row) => row.cluster))) {
     const group = rows.filter((row) => row.cluster === cluster);
     if (cluster === 'new') for (const row of group) yield [row, await measureOnNew(row, plan)];
-    else yield* measureOnShared(group, cluster === 'secure', plan);
+    else yield* measureOnShared(group, cluster === 'secure' || cluster === 'secure-http', plan);
   }
+}
+
+function canServe(name: string, row: Row): boolean {
+  if (!isOverHttp(row)) return name !== CONSUL && (name !== 'grpc-proxy' || !row.skipsGrpcProxy);
+  // In front of etcd, plain HTTP has no counters.
+  const lacksCounters = isOurs(name) && needsEtcd(name);
+  return name !== 'grpc-proxy' && !(lacksCounters && row.load.kind === 'increment');
 }
 
 async function* measureOnShared(
@@ -49,16 +62,18 @@ async function* measureOnShared(
   plan: TablePlan,
 ): AsyncGenerator<[Row, RowSamples]> {
   const systems = new Map<string, System>();
+  const overHttp = rows.some(isOverHttp);
   try {
     for (const [name, start] of plan.systems) {
-      if (tls && !hasTls(name)) continue;
+      if ((tls && !hasTls(name)) || !rows.some((row) => canServe(name, row))) continue;
       const system = await start(newDirectory(plan), { tls });
       systems.set(name, system);
-      if (tls) await administer(system, 'enableLogins', 'app', plan);
-      await runOnce(new Callers(plan.goCallers, accessTo(system), WARM_UP), plan.warmUpMs);
+      if (tls && name !== CONSUL) await administer(system, 'enableLogins', 'app', plan);
+      const access = accessTo(system, overHttp);
+      await runOnce(new Callers(plan.goCallers, access, WARM_UP), plan.warmUpMs);
     }
     for (const row of rows) {
-      const able = [...systems].filter(([name]) => name !== 'grpc-proxy' || !row.skipsGrpcProxy);
+      const able = [...systems].filter(([name]) => canServe(name, row));
       yield [row, await measureRow(row, able, plan)];
     }
   } finally {
@@ -77,15 +92,17 @@ async function measureRow(
   }));
   try {
     for (const { system, callers } of subjects) {
-      await administer(system, 'clear', 'root', plan);
+      if (!isOverHttp(row)) await administer(system, 'clear', 'root', plan);
       await callers.run(0, ROW_WARM_UP_MS);
       await waitUntilIdle(system);
     }
     const samples = await takeTurns(subjects, plan.rounds, async ({ system, callers }) => {
       const cpuUs = startCpuClock(processesOf(system));
-      const { operations, rate, failed } = await callers.run(RAMP_MS, plan.turnMs);
+      const { operations, rate, medianMs = NaN, failed } = await callers.run(RAMP_MS, plan.turnMs);
       await waitUntilIdle(system);
-      return { rate, failed, cpuUs: cpuUs() / operations };
+      // Most of a turn with polls passes while they are opened.
+      const perSecond = row.load.kind === 'polls' ? 1_000 / medianMs : rate;
+      return { rate: perSecond, failed, cpuUs: cpuUs() / operations };
     });
     return new Map(systems.map(([name], at) => [name, samples[at] ?? []]));
   } finally {
@@ -95,7 +112,8 @@ async function measureRow(
 
 /** The load has a fixed interval, so the rate is that of one caller who gets the median latency. */
 async function measureOnNew(row: Row, plan: TablePlan): Promise<RowSamples> {
-  const samples = await takeTurns([...plan.systems.values()], plan.rounds, async (start) => {
+  const able = [...plan.systems].filter(([name]) => canServe(name, row));
+  const samples = await takeTurns(able, plan.rounds, async ([, start]) => {
     const system = await start(newDirectory(plan));
     try {
       const { medianMs = NaN, failed } = await runOnce(
@@ -107,16 +125,14 @@ async function measureOnNew(row: Row, plan: TablePlan): Promise<RowSamples> {
       await system.stop();
     }
   });
-  return new Map([...plan.systems.keys()].map((name, at) => [name, samples[at] ?? []]));
+  return new Map(able.map(([name], at) => [name, samples[at] ?? []]));
 }
 
-function startCallers(
-  { load, isNodeProgram, commands }: Row,
-  system: System,
-  plan: TablePlan,
-): Callers {
+function startCallers(row: Row, system: System, plan: TablePlan): Callers {
+  const { load, isNodeProgram, commands } = row;
+  const access = accessTo(system, isOverHttp(row));
   const program = isNodeProgram ? plan.nodeCallers(system) : plan.goCallers;
-  if (commands === undefined) return new Callers(program, accessTo(system), load);
+  if (commands === undefined) return new Callers(program, access, load);
   const { build, endpoints } = system;
   const { line, input = '' } = build === null ? commands.etcdctl : commands.relevo;
   const start: CommandLine =
@@ -126,12 +142,17 @@ function startCallers(
   const args = line.split(' ').map((word) => word.replace('{file}', join(plan.directory, 'file')));
   // etcdctl saves a snapshot only with a single endpoint.
   const command: CommandLine = [...start, `--endpoints=${endpoints[0]}`, ...args];
-  return new Callers(program, accessTo(system), { ...load, command, input });
+  return new Callers(program, access, { ...load, command, input });
 }
 
-function accessTo({ endpoints, tlsDirectory }: System, user = 'app'): Access {
+function accessTo(
+  { endpoints, tlsDirectory, httpApi }: System,
+  overHttp: boolean,
+  user = 'app',
+): Access {
   return {
     endpoints,
+    ...(overHttp && { api: httpApi }),
     ...(tlsDirectory !== undefined && { tlsDirectory, user, password: PASSWORD }),
   };
 }
@@ -143,7 +164,7 @@ async function administer(
   user: string,
   plan: TablePlan,
 ): Promise<void> {
-  const access = { ...accessTo(system, user), endpoints: system.adminEndpoints };
+  const access = { ...accessTo(system, false, user), endpoints: system.adminEndpoints };
   await runOnce(
     new Callers(plan.goCallers, access, { kind, keys: 0, valueBytes: 0, callers: 0 }),
     0,

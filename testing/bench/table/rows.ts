@@ -10,11 +10,17 @@ export interface Row {
   readonly isNodeProgram?: true;
   /** What the kind `command` runs, for each of the two programs. */
   readonly commands?: Readonly<Record<'relevo' | 'etcdctl', Command>>;
-  /** `secure` has TLS and logins, and `new` is started for each turn. Default: a warm cluster without TLS. */
-  readonly cluster?: 'secure' | 'new';
+  /**
+   * `secure` has TLS and logins, and `new` is started for each turn. Default: a warm cluster without TLS.
+   * In `http` and `secure-http`, each system gets the load through its own API for HTTP.
+   */
+  readonly cluster?: 'secure' | 'new' | 'http' | 'secure-http';
   /** etcd's own proxy does not serve this. */
   readonly skipsGrpcProxy?: true;
 }
+
+export const isOverHttp = ({ cluster }: Row): boolean =>
+  cluster === 'http' || cluster === 'secure-http';
 
 interface Command {
   /** The arguments, with spaces between them. `{file}` is a path on the disk of the clusters. */
@@ -116,6 +122,23 @@ const SECURE: readonly Cells[] = [
   ['secure-login', 'log in', 'login', ONE, 2],
 ];
 
+const HTTP: readonly Cells[] = [
+  ['http-put1', 'put 100 bytes', 'put', SMALL, 1],
+  ['http-put', 'put 100 bytes', 'put', SMALL, 50],
+  ['http-put-binary', 'put 64 KiB of binary data', 'put', BLOBS, 4],
+  ['http-get1', 'get 100 bytes', 'get', SMALL, 1],
+  ['http-get', 'get 100 bytes', 'get', SMALL, 50],
+  ['http-get-binary', 'get 64 KiB of binary data', 'get', BLOBS, 4],
+  ['http-limit', 'count a request in one shared rate limit', 'increment', ONE, 50],
+];
+
+const SECURE_HTTP: readonly Cells[] = [
+  ['http-secure-put', 'put 100 bytes', 'put', SMALL, 50],
+  ['http-secure-get', 'get 100 bytes', 'get', SMALL, 50],
+];
+
+const POLLS: Load = { kind: 'polls', keys: 1_000, valueBytes: 1, callers: 1 };
+
 const PREFIX = '/registry/pods/';
 const IMPORTED = Array.from({ length: 100 }, (_, at) => `name${at}`);
 
@@ -183,6 +206,29 @@ export const ROWS: readonly Row[] = [
     commands: { relevo, etcdctl },
   })),
   ...SECURE.map((cells): Row => ({ ...toRow('TLS and logins', cells), cluster: 'secure' })),
+  ...HTTP.map((cells): Row => ({ ...toRow('HTTP', cells), cluster: 'http' })),
+  {
+    name: 'http-polls',
+    title: 'HTTP: 1 s / time from a put to the answers of 1,000 long polls',
+    load: POLLS,
+    cluster: 'http',
+  },
+  {
+    name: 'http-polls-hosts',
+    title: 'HTTP: the same, if each poll has an address of its own',
+    load: { ...POLLS, clients: POLLS.keys },
+    cluster: 'http',
+  },
+  ...SECURE_HTTP.map((cells): Row => ({
+    ...toRow('HTTP, TLS and a password', cells),
+    cluster: 'secure-http',
+  })),
+  {
+    name: 'http-secure-get-h2',
+    title: 'HTTP/2, TLS and a password: get 100 bytes, 50 callers',
+    load: { kind: 'get', keys: 1_000, valueBytes: 100, content: 'text', callers: 50, http2: true },
+    cluster: 'secure-http',
+  },
   {
     name: 'new-put',
     title: 'new cluster: ten puts and gets a second, 1 s / time of a put',

@@ -84,9 +84,13 @@ type store struct {
 	values []string
 }
 
-// About 50 bytes. Consecutive numbers are spread over all keys.
 func (s *store) key(n int) string {
-	at := n * 7919 % s.Keys
+	return keyOf(n, s.Keys)
+}
+
+// About 50 bytes. Consecutive numbers are spread over all keys.
+func keyOf(n, keys int) string {
+	at := n * 7919 % keys
 	return fmt.Sprintf("%snamespace-%03d/workload-%012d", prefix, at%100, at)
 }
 

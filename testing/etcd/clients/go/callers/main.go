@@ -5,6 +5,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"io"
@@ -24,6 +25,9 @@ import (
 type task struct {
 	Endpoints []string
 	Kind      string
+	// A name in httpAPIs. With it, the callers use HTTP instead of etcd's client, and the kind is one of httpKinds.
+	API   string
+	HTTP2 bool
 	// Keys is also the number of watches or leases.
 	Keys, ValueBytes, Callers int
 	// The puts write these values in turn.
@@ -34,7 +38,7 @@ type task struct {
 	// The program of the kind "command" with its arguments, and its standard input.
 	Command []string
 	Input   string
-	// The number of connections that share the watches of the kind "events".
+	// The number of connections that share the watches of the kind "events", or of addresses for the kind "polls".
 	Clients int
 	// If it is set, an operation starts at this interval, and there are no callers.
 	IntervalMs float64
@@ -48,7 +52,7 @@ type task struct {
 type operation func(ctx context.Context, caller, n int) error
 
 // A load is measured by its operation. The operation beside it, if any, runs in one more caller,
-// and has its own latencies. In a load with an interval, the operation before it, if any, is not measured.
+// and has its own latencies. The operation before it, if any, is not measured.
 type load struct{ measured, beside, before operation }
 
 func main() {
@@ -63,14 +67,31 @@ func main() {
 			check(err)
 		}
 		if prepared == nil {
-			prepare, isKnown := kinds[given.Kind]
-			if !isKnown {
-				log.Fatalf("there is no kind %q", given.Kind)
-			}
-			prepared = new(prepare(connect(given)))
+			prepared = new(prepare(given))
 		}
 		check(output.Encode(run(*prepared, given)))
 	}
+}
+
+func prepare(given task) load {
+	if kind, isKnown := kinds[given.Kind]; isKnown && given.API == "" {
+		return kind(connect(given))
+	}
+	kind, isKnown := httpKinds[given.Kind]
+	if !isKnown || httpAPIs[given.API] == nil {
+		log.Fatalf("there is no kind %q for the API %q", given.Kind, given.API)
+	}
+	return kind(connectHTTP(given))
+}
+
+// Returns nil if the connections have no TLS.
+func tlsOf(given task) *tls.Config {
+	if given.TLSDirectory == "" {
+		return nil
+	}
+	folder := given.TLSDirectory + "/"
+	files := transport.TLSInfo{TrustedCAFile: folder + "client-ca.pem", CertFile: folder + "client.pem", KeyFile: folder + "client.key"}
+	return must(files.ClientConfig())
 }
 
 func connect(given task) *store {
@@ -81,10 +102,7 @@ func connect(given task) *store {
 		DialTimeout:        time.Minute,
 		MaxCallRecvMsgSize: math.MaxInt32,
 		Logger:             zap.NewNop(),
-	}
-	if folder := given.TLSDirectory + "/"; given.TLSDirectory != "" {
-		files := transport.TLSInfo{TrustedCAFile: folder + "client-ca.pem", CertFile: folder + "client.pem", KeyFile: folder + "client.key"}
-		config.TLS = must(files.ClientConfig())
+		TLS:                tlsOf(given),
 	}
 	s := &store{Client: must(clientv3.New(config)), task: given}
 	for _, value := range given.Values {
@@ -104,10 +122,10 @@ func run(work load, given task) map[string]any {
 	var measured, beside tally
 	var callers sync.WaitGroup
 	for caller := range given.Callers {
-		callers.Go(func() { measured.loop(ctx, work.measured, caller, begin, end) })
+		callers.Go(func() { measured.loop(ctx, work, caller, begin, end) })
 	}
 	if work.beside != nil {
-		callers.Go(func() { beside.loop(ctx, work.beside, 0, begin, end) })
+		callers.Go(func() { beside.loop(ctx, load{measured: work.beside}, 0, begin, end) })
 	}
 	if given.IntervalMs > 0 {
 		measured.pace(ctx, work, given, begin, end)
@@ -133,9 +151,14 @@ type tally struct {
 	pause time.Duration
 }
 
-func (t *tally) loop(ctx context.Context, work operation, caller int, begin, end time.Time) {
+func (t *tally) loop(ctx context.Context, work load, caller int, begin, end time.Time) {
 	for start := time.Now(); start.Before(end); start = time.Now() {
-		t.record(work(ctx, caller, int(lastNumber.Add(1))), start, begin, end)
+		n := int(lastNumber.Add(1))
+		if work.before != nil {
+			check(work.before(ctx, caller, n))
+			start = time.Now()
+		}
+		t.record(work.measured(ctx, caller, n), start, begin, end)
 	}
 }
 

@@ -78,7 +78,7 @@ const NEMESIS: Omit<Row, 'about'> = {
   // Frequent snapshots and a short log, so that nodes which were away need a snapshot transfer.
   settings: { SNAPSHOT_ENTRIES: '4000', QUIET_SNAPSHOT: '2s' },
   needs: ['disk'],
-  clients: ['relevo', 'etcd-api', 'relevo', 'etcd-api'],
+  clients: ['relevo', 'etcd-api', 'relevo', 'etcd-api', 'http'],
   mix: EVERYTHING,
   rate: 5_000,
   faults: Object.keys(RANDOM_FAULTS) as FaultName[],
@@ -123,9 +123,9 @@ export const CASES = {
     about: 'for CI: single hosts fail, and no call does; then each random fault occurs once',
     nodes: 3,
     settings: { SNAPSHOT_ENTRIES: '1000', QUIET_SNAPSHOT: '2s' },
-    clients: ['relevo', 'etcd-api'],
+    clients: ['relevo', 'etcd-api', 'http'],
     mix: { ...WRITERS, connections: 1, slots: { once: 8, counter: 6, register: 8, pair: 3 } },
-    rate: 150,
+    rate: 225,
     firstFaults: [
       'kill-leader',
       'stop-leader',
@@ -287,7 +287,7 @@ export const CASES = {
   },
   nemesis: {
     ...NEMESIS,
-    about: 'every kind of fault, several at once, with both kinds of clients',
+    about: "every kind of fault, several at once, with the library, etcd's API and plain HTTP",
   },
   'robustness-etcd': {
     ...ROBUSTNESS,
@@ -324,12 +324,14 @@ export const CASES = {
 } as const satisfies Record<string, Row>;
 
 /**
- * Adapts a case to its system. Our client works only with our nodes, so etcd's client replaces it.
+ * Adapts a case to its system. Our client and the counters of HTTP need our nodes, so etcd's client replaces them.
  * etcd alone is there for comparison: it has no proxies, and its failed calls are only counted.
  */
 export function adaptedToSystem(row: Row): Row {
   if (row.system === 'relevo') return row;
-  const clients = row.clients.map((kind) => (kind === 'relevo' ? 'etcd-go' : kind));
+  const clients = row.clients.map((kind) =>
+    kind === 'relevo' || kind === 'http' ? 'etcd-go' : kind,
+  );
   if (row.system === 'over-etcd') return { ...row, clients };
   return {
     ...row,

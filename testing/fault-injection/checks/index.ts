@@ -13,6 +13,7 @@ import {
 } from './availability.js';
 import { compareWithEtcdHistory } from './etcd-history.js';
 import { finalKeys, historyOf, type Check, type Evidence } from './evidence.js';
+import { httpViolations } from './http-history.js';
 import { compareWithCommittedLog, differentReplicas, otherKeys } from './replicas.js';
 
 export type { Evidence };
@@ -66,6 +67,7 @@ export async function violationsOf(
   const { system, problems, events } = evidence;
   const violations = [...problems, ...everyClientWrote(evidence)];
   if (events.length === 0) violations.push('no fault occurred');
+  violations.push(...httpViolations(evidence).slice(0, 5));
   for (const name of checks) {
     const found: readonly string[] = await CHECKS[name](evidence);
     violations.push(...found.slice(0, 5).map((text) => `${name}: ${text}`));

@@ -1,6 +1,6 @@
 /** The calls of all client processes as one history, ordered by the machine's monotonic clock. */
-import { History, type HistoryCall } from '#simulator/cluster/oracle/index.js';
-import type { RecordedCall } from '../load/record.js';
+import { History, type Action, type HistoryCall } from '#simulator/cluster/oracle/index.js';
+import { isOverHttp, type RecordedCall } from '../load/record.js';
 
 export interface Merged {
   readonly history: History;
@@ -8,24 +8,15 @@ export interface Merged {
   readonly requestIds: ReadonlyMap<HistoryCall, string>;
 }
 
-/**
- * If a call begins at the moment when another ends, they count as overlapping. That allows more orders, never fewer.
- */
+const isShared = (call: RecordedCall): call is RecordedCall & { action: Action } =>
+  !isOverHttp(call);
+
+/** Leaves out the calls of plain HTTP, whose answers lack versions (`http-history.ts`). */
 export function mergeCalls(recorded: readonly RecordedCall[]): Merged {
   const history = new History();
   const requestIds = new Map<HistoryCall, string>();
-  const moments: { readonly at: number; readonly call: number; readonly isReturn: boolean }[] = [];
-  const ordered = [...recorded].sort((a, b) => a.invokedAt - b.invokedAt);
-  ordered.forEach(({ invokedAt, returnedAt }, call) => {
-    moments.push({ at: invokedAt, call, isReturn: false });
-    moments.push({ at: returnedAt, call, isReturn: true });
-  });
-  moments.sort((a, b) => a.at - b.at || Number(a.isReturn) - Number(b.isReturn));
-  const invoked = new Float64Array(ordered.length);
-  const returned = new Float64Array(ordered.length);
-  moments.forEach(({ call, isReturn }, moment) => {
-    (isReturn ? returned : invoked)[call] = moment + 1;
-  });
+  const ordered = recorded.filter(isShared).sort((a, b) => a.invokedAt - b.invokedAt);
+  const { invoked, returned } = numberMoments(ordered);
   ordered.forEach((one, id) => {
     const call: HistoryCall = {
       id,
@@ -46,4 +37,25 @@ export function mergeCalls(recorded: readonly RecordedCall[]): Merged {
     if (one.requestId !== '') requestIds.set(call, one.requestId);
   });
   return { history, requestIds };
+}
+
+/**
+ * Numbers the starts and ends of the calls from 1 on. If a call begins at the moment when another ends, they count as
+ * overlapping. That allows more orders, never fewer.
+ */
+export function numberMoments(
+  calls: readonly RecordedCall[],
+): Record<'invoked' | 'returned', Float64Array> {
+  const moments: { readonly at: number; readonly call: number; readonly isReturn: boolean }[] = [];
+  calls.forEach(({ invokedAt, returnedAt }, call) => {
+    moments.push({ at: invokedAt, call, isReturn: false });
+    moments.push({ at: returnedAt, call, isReturn: true });
+  });
+  moments.sort((a, b) => a.at - b.at || Number(a.isReturn) - Number(b.isReturn));
+  const invoked = new Float64Array(calls.length);
+  const returned = new Float64Array(calls.length);
+  moments.forEach(({ call, isReturn }, moment) => {
+    (isReturn ? returned : invoked)[call] = moment + 1;
+  });
+  return { invoked, returned };
 }

@@ -24,11 +24,11 @@ export class CallFailed extends Error {
   }
 }
 
-export interface Store {
+export interface Store<Step = Action> {
   /** Whether a read can accept stale data with a minimum revision. */
   readonly hasStaleReads: boolean;
   /** Rejects with `CallFailed`. */
-  perform(action: Action, timeoutMs: number): Promise<StoreAnswer>;
+  perform(action: Step, timeoutMs: number): Promise<StoreAnswer>;
   close(): Promise<void>;
 }
 

@@ -6,11 +6,14 @@ import { Random } from '#simulator/cluster/random.js';
 import { Relay } from '../../etcd/relay.js';
 import { EtcdStore } from '../clients/etcd-store.js';
 import { GoStore } from '../clients/go-store.js';
+import { HttpStore } from '../clients/http-store.js';
 import { RelevoStore } from '../clients/relevo-store.js';
 import type { Store } from '../clients/store.js';
 import { Caller } from './caller.js';
+import { HttpScript } from './http-script.js';
 import { CALLERS_MAX, PLAN, REST_SIGNAL, type ClientPlan, type SlotKind } from './plan.js';
 import { FLUSH_MS, type RecordedCall } from './record.js';
+import { KeyScript, type Slot } from './script.js';
 
 const plan = JSON.parse(process.env[PLAN] ?? 'null') as ClientPlan;
 let isStopped = false;
@@ -32,9 +35,7 @@ const slots = Object.entries(plan.mix.slots).flatMap(([kind, count]) =>
 );
 const random = new Random(plan.seed);
 let callerNumber = plan.number * CALLERS_MAX;
-const callers = stores.flatMap((store) =>
-  slots.map((slot) => new Caller(store, slot, callerNumber++, plan.mix, random.fork(), record)),
-);
+const callers = stores.flatMap((store) => slots.map((slot) => createCaller(store, slot)));
 setInterval(flush, FLUSH_MS);
 await Promise.all(callers.map((caller) => caller.run(plan.turnMs, mayCall)));
 flush();
@@ -47,11 +48,20 @@ async function routeTo(endpoint: string): Promise<string> {
 }
 
 /** Our client prefers its first endpoint, so every second connection begins at the other end. */
-async function connect(at: number): Promise<Store> {
+async function connect(at: number): Promise<Store | HttpStore> {
   const endpoints = at % 2 === 0 ? routes : routes.toReversed();
   if (plan.kind === 'relevo') return RelevoStore.connect(endpoints, plan.name, plan.tlsDirectory);
+  if (plan.kind === 'http') return new HttpStore(endpoints);
   if (plan.kind === 'etcd-go') return new GoStore(endpoints);
   return new EtcdStore(endpoints, plan.kind === 'etcd-serializable', plan.tlsDirectory);
+}
+
+function createCaller(store: Store | HttpStore, slot: Slot): Pick<Caller<never>, 'run'> {
+  const [{ mix }, number, own] = [plan, callerNumber++, random.fork()];
+  if (store instanceof HttpStore)
+    return new Caller(store, new HttpScript(slot, number, own), number, mix, own, record);
+  const script = new KeyScript(slot, number, store.hasStaleReads ? mix.staleShare : 0, own);
+  return new Caller(store, script, number, mix, own, record);
 }
 
 async function mayCall(): Promise<boolean> {

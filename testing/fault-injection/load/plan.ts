@@ -4,8 +4,9 @@ export const PLAN = 'HARNESS_CLIENT';
 /**
  * `relevo`: our client library. `etcd-api`: a plain gRPC client of etcd's API. `etcd-serializable`: the same,
  * but its reads may be stale, although they are recorded as linearizable. `etcd-go`: etcd's own client for Go.
+ * `http`: plain HTTP without TLS, on keys of its own (`http-script.ts`).
  */
-export const CLIENT_KINDS = ['relevo', 'etcd-api', 'etcd-serializable', 'etcd-go'] as const;
+export const CLIENT_KINDS = ['relevo', 'etcd-api', 'etcd-serializable', 'etcd-go', 'http'] as const;
 export type ClientKind = (typeof CLIENT_KINDS)[number];
 
 /**

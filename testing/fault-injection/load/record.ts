@@ -1,5 +1,6 @@
 /** One call as a line of JSON. Times are milliseconds of the machine's monotonic clock, which all processes share. */
 import type { Action } from '#simulator/cluster/oracle/history.js';
+import { HTTP_KEYS, type HttpAction } from '../clients/http-store.js';
 import type { StoreAnswer } from '../clients/store.js';
 
 /** How often a client process writes its calls to its file. */
@@ -7,7 +8,7 @@ export const FLUSH_MS = 100;
 
 export interface RecordedCall {
   readonly caller: number;
-  readonly action: Action;
+  readonly action: Action | HttpAction;
   readonly invokedAt: number;
   readonly returnedAt: number;
   /** `none`: it was not done, and never will be. */
@@ -26,6 +27,9 @@ export interface RecordedCall {
 export function monotonicMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }
+
+export const isOverHttp = ({ action }: RecordedCall): boolean =>
+  action.subject.startsWith(HTTP_KEYS);
 
 export function isAcknowledgedWrite({ action, outcome, answer }: RecordedCall): boolean {
   return outcome === 'ok' && action.kind !== 'get' && answer?.succeeded !== false;

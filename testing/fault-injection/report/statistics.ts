@@ -64,7 +64,7 @@ function summaryOf({ evidence: { row, calls, events, recoveredMs }, violations }
 }
 
 function latencyTable(calls: readonly RecordedCall[]): string[] {
-  const kinds = ['put', 'delete', 'cas', 'get', 'stale get'] as const;
+  const kinds = ['put', 'delete', 'cas', 'add', 'get', 'stale get'] as const;
   const kindOf = ({ action }: RecordedCall): string =>
     action.kind === 'get' && action.stale ? 'stale get' : action.kind;
   const rows = kinds.map((kind) => {

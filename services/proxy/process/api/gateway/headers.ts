@@ -22,7 +22,10 @@ export function readMetadata(
   { headers }: Pick<IncomingMessage, 'headers'>,
   name: string,
 ): string[] {
-  return [headers[METADATA_PREFIX + name] ?? [], headers[name] ?? []].flat();
+  const prefixed = headers[METADATA_PREFIX + name];
+  const bare = headers[name];
+  // Most requests have neither, and `flat` is slow.
+  return prefixed === undefined && bare === undefined ? [] : [prefixed ?? [], bare ?? []].flat();
 }
 
 /** Returns the value of the header with the token, or an empty string if there is no such header. */

@@ -6,6 +6,7 @@
  * Equal polls of one caller share a watch, and the read after it. That read begins after the last of them has joined.
  */
 import { performance } from 'node:perf_hooks';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { encode } from '#core/protobuf/index.js';
 import type { OpenWatch, WatchEvent } from '#library/index.js';
 import { Position, WatchRequest } from '#proto/generated/messages.js';
@@ -29,6 +30,10 @@ interface Group {
   readonly waiting: Set<(change: Promise<Change>) => void>;
   readonly wake: () => void;
 }
+
+/** A group gets answers of about this size in one turn of the event loop. Each counts with at least the second size. */
+const TURN_BYTES = 512 * 1024;
+const ANSWER_BYTES_MIN = 16 * 1024;
 
 export class LongPolls {
   readonly #cluster: Pick<Cluster, 'watch'>;
@@ -96,9 +101,7 @@ export class LongPolls {
     const end = (learn: () => Promise<Change>): void => {
       if (this.#groups.get(name) !== group) return;
       close();
-      if (group.waiting.size === 0) return;
-      const change = learn();
-      for (const resolve of group.waiting) resolve(change);
+      if (group.waiting.size > 0) this.#answerInTurns(group, learn());
     };
     const wake = (isDoubtful = false): void =>
       end(async () => ({ reading: await subject.read(group.call, false), isDoubtful }));
@@ -118,6 +121,21 @@ export class LongPolls {
     group.call.addEventListener('abort', close);
     this.#groups.set(name, group);
     return group;
+  }
+
+  /**
+   * The polls have left the fair queue. If thousands got a large answer at once, all other calls would wait for
+   * seconds, and the proxy would hold all copies together. A stopping proxy has no time for turns.
+   */
+  #answerInTurns({ waiting }: Group, learned: Promise<Change>): void {
+    let turnBytes = 0;
+    const pace = (change: Change): Change | Promise<Change> => {
+      const isFull = turnBytes >= TURN_BYTES && !this.#isStopping;
+      turnBytes = (isFull ? 0 : turnBytes) + Math.max(ANSWER_BYTES_MIN, change.reading.bytes);
+      return isFull ? nextTurn(change) : change;
+    };
+    let previous = learned;
+    for (const resolve of waiting) resolve((previous = previous.then(pace)));
   }
 }
 
@@ -151,5 +169,5 @@ export async function readVersion(subject: Subject, { caller, signal }: ApiCall)
 }
 
 function notModified({ tag, revision }: Version): Reading {
-  return { tag, revision, answer: { status: 304, headers: { etag: etag(tag) } } };
+  return { tag, revision, answer: { status: 304, headers: { etag: etag(tag) } }, bytes: 0 };
 }

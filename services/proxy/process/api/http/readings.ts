@@ -25,6 +25,8 @@ export interface Version {
 
 export interface Reading extends Version {
   readonly answer: Answer;
+  /** The size of the cluster's response, from which the answer is made. */
+  readonly bytes: number;
 }
 
 /** What a GET reads. */
@@ -70,6 +72,7 @@ export function keySubject(send: Send, key: ByteString): Subject {
           tag: String(pair?.modRevision ?? MISSING_TAG),
           revision: header?.revision ?? 0,
           answer: pair === undefined ? missingKey(key) : valueAnswer(pair),
+          bytes: response.length,
         };
       }),
   };
@@ -99,7 +102,7 @@ export function prefixSubject(send: Send, prefix: ByteString, query: Query): Sub
     const format = (): Iterable<string> => formatPairs(parts);
     const isWhole = !keysOnly && response.length <= WHOLE_BYTES_MAX;
     const body = isWhole ? Buffer.from([...format()].join('')) : format;
-    return { tag, revision, answer: { status: 200, headers, body } };
+    return { tag, revision, answer: { status: 200, headers, body }, bytes: response.length };
   };
   return { name: JSON.stringify([keys, nextPage]), keys, read };
 }

@@ -1,6 +1,9 @@
 /** The line between a host and the servers. It may be slow, and it may forget its connections, as a NAT does. */
 import type { Link, LinkEvents } from '#library/transport.js';
-import type { Host } from './host.js';
+
+interface Scheduler {
+  spawn(ms: number, work: () => void): void;
+}
 
 /** The real transport reports progress for each piece of about this size. */
 const PIECE_BYTES = 4_096;
@@ -9,11 +12,11 @@ const FRAME_BYTES = 20;
 export class Line {
   /** The speed of each direction of a connection. */
   bytesPerMs = Infinity;
-  readonly #host: Host;
+  readonly #host: Scheduler;
   /** A connection of an earlier generation carries nothing, and neither end learns that. */
   #generation = 0;
 
-  constructor(host: Host) {
+  constructor(host: Scheduler) {
     this.#host = host;
   }
 

@@ -6,7 +6,7 @@ import { REQUEST_BYTES_DEFAULT } from '#core/api/sizes.js';
 import { postTo } from '../api/calls.js';
 import { needsEtcd, proxyBefore, sharedEtcd } from '../etcd-fixture.js';
 import { afterTest, sharedCluster, until } from '../fixture.js';
-import { httpClient, metric, rawConnection, type Http } from './client.js';
+import { httpClient, metric, rawConnection, untilWatches, type Http } from './client.js';
 
 const OPTIONS = {
   nodes: 1,
@@ -277,6 +277,35 @@ test.each([
   expect(await received(/advice/)).toMatch(answer);
 });
 
+test.each([
+  ['PUT KEY', 'content-length: 7\r\n\r\nMüller!'],
+  ['PUT KEY', '\r\nvalue'],
+  ['POST KEY?add=1', '\r\n{}'],
+  ['DELETE KEY', '\r\nrev=5'],
+])('%s with more body than it declares (%j) is a 400, and writes nothing', async (line, rest) => {
+  const { http, key, endpoint } = await start();
+  const { socket, received } = rawConnection(endpoint);
+  // Node reads the first request of a connection in another way than the later ones.
+  socket.write(`PUT /v1/${key} HTTP/1.1\r\nhost: a\r\ncontent-length: 1\r\n\r\n1`);
+  await received(/^HTTP\/1.1 204/);
+  for (const each of [{ socket, received }, rawConnection(endpoint)]) {
+    each.socket.write(`${line.replace('KEY', `/v1/${key}`)} HTTP/1.1\r\nhost: a\r\n${rest}`);
+    expect(await each.received(/advice/)).toMatch(/HTTP\/1.1 400[^]*Content-Length in bytes/);
+  }
+  // A read could overtake the refused write, but another write cannot.
+  await http(`PUT ${key}-later`);
+  expect((await http(`GET ${key}`)).text).toBe('1');
+});
+
+test('a request that has begun is not refused for the bytes after it', async () => {
+  const { key, endpoint, cluster } = await start();
+  const { socket, received } = rawConnection(endpoint);
+  socket.write(`GET /v1/${key}?wait=1m HTTP/1.1\r\nhost: a\r\nif-none-match: "0"\r\n\r\n`);
+  await untilWatches(cluster, 1);
+  await once(socket.resume().end('{}'), 'close');
+  expect(await received(/^/)).toBe('');
+});
+
 test('the gateway still asks for a body', async () => {
   const { socket, received } = rawConnection((await start()).endpoint);
   socket.write(
@@ -309,6 +338,7 @@ test('the routes work in HTTP/2', async () => {
   expect(await send('PUT', '', '41')).toBe('204 ');
   expect(await send('POST', '?add=1')).toBe('200 42');
   expect(await send('POST', '?add=1', 'body')).toMatch(/^400 .*PUT/);
+  expect(await send('PUT', 'ü', 'body')).toMatch(/^400 .*percent-encode/);
   expect([await send('GET'), await send('HEAD'), await send('DELETE')]).toEqual([
     '200 42',
     '200 ',

@@ -1,4 +1,10 @@
-/** Names the cause if Node's parser refuses a request. Node's own answer has the same status, but no text. */
+/**
+ * Names the cause if Node's parser refuses a request. Node's own answer has the same status, but no text.
+ *
+ * If `Content-Length` is too small, the parser delivers a request with a part of the value, and then fails at the rest.
+ * The client takes that refusal as the answer to its write. So the write must not begin, and one that has begun gets no
+ * refusal: the closed connection leaves its outcome unknown.
+ */
 import { STATUS_CODES, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { JSON_TYPE, refusal, type Answer } from './answers.js';
@@ -6,7 +12,7 @@ import { JSON_TYPE, refusal, type Answer } from './answers.js';
 const NOT_HTTP = refusal(
   400,
   'invalid',
-  'the request is not valid HTTP/1.1; percent-encode spaces and all bytes outside ASCII in the URL, and check the headers',
+  'the request is not valid HTTP/1.1; percent-encode spaces and all bytes outside ASCII in the URL, and count Content-Length in bytes',
 );
 
 const ANSWERS: Readonly<Record<string, Answer>> = {
@@ -22,16 +28,34 @@ const ANSWERS: Readonly<Record<string, Answer>> = {
   ),
 };
 
+/** The responses whose requests have had no effect, and will have none once their connection has ended. */
+const heldBack = new WeakSet<ServerResponse>();
+
+/**
+ * Holds a request back. The returned function lets it begin, or returns false if it has been refused in the meantime.
+ * Call that in a later microtask, when the parser has seen the bytes that came with the request.
+ */
+export function holdBack(response: ServerResponse): () => boolean {
+  heldBack.add(response);
+  return () => heldBack.delete(response) && response.req.socket.writable;
+}
+
 /** The listener for the event `clientError` of a server. Node keeps the socket's open response in `_httpMessage`. */
 export function answerParseError(
   error: NodeJS.ErrnoException,
   socket: Duplex & { readonly _httpMessage?: ServerResponse | null },
 ): void {
-  if (socket.writable && socket._httpMessage?.headersSent !== true) {
-    const { status, body } = ANSWERS[error.code ?? ''] ?? NOT_HTTP;
-    const text = String(body);
-    const headers = `content-type: ${JSON_TYPE}\r\ncontent-length: ${text.length}\r\nconnection: close`;
-    socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${headers}\r\n\r\n${text}`);
+  if (!socket.writable) return;
+  const open = socket._httpMessage;
+  if (open && (open.headersSent || (open.req.complete && !heldBack.has(open)))) {
+    socket.destroy(error);
+    return;
   }
-  socket.destroy(error);
+  const { status, body } = ANSWERS[error.code ?? ''] ?? NOT_HTTP;
+  const text = String(body);
+  const headers = `content-type: ${JSON_TYPE}\r\ncontent-length: ${text.length}\r\nconnection: close`;
+  // The bridge from HTTP/2 would lose the answer if the socket were destroyed at once.
+  socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${headers}\r\n\r\n${text}`, () =>
+    socket.destroy(),
+  );
 }

@@ -12,6 +12,7 @@ import { peerOf, reserveFor } from '#runtime/rpc/limits/port-memory.js';
 import { cancelAtHalfClose } from '#runtime/telemetry/half-close.js';
 import { failResponse } from '#runtime/telemetry/index.js';
 import type { Endpoint } from '../dispatch.js';
+import { apiError } from '../errors.js';
 import { identifyCaller, readMetadata, usesBrowserLogin } from '../gateway/headers.js';
 import { RequestReader } from '../gateway/request-reader.js';
 import { GatewayResponse } from '../gateway/responses.js';
@@ -29,6 +30,7 @@ import { BrowserGuard, type BrowserConfig } from './browsers.js';
 import { createSend } from './calls.js';
 import { Logins, readPassword, type Password } from './logins.js';
 import { LongPolls } from './long-polls.js';
+import { holdBack } from './parse-errors.js';
 import { bodyTooLarge, checkBody, routeRequest, type Routed } from './request.js';
 import type { Services } from './routes.js';
 
@@ -93,11 +95,15 @@ export class PlainHttp {
     cancelAtHalfClose(response);
     this.#countLongHead(request, call);
 
-    const readBody = hasBody ? () => this.#readBody(request, response, call) : null;
+    const mayBegin = holdBack(response);
+    const readBody = async (): Promise<Uint8Array> => {
+      const body = await (hasBody ? this.#readBody(request, response, call) : NO_BYTES);
+      if (!mayBegin()) throw apiError('cancelled');
+      return body;
+    };
     if (password !== null && usesBrowserLogin(request, origins))
       return this.#answerAsUser(routed, call, password, readBody);
-    const body = readBody === null ? NO_BYTES : await readBody();
-    return routed.route.answer(this.#services, routed, call, body);
+    return routed.route.answer(this.#services, routed, call, await readBody());
   }
 
   /** The port counts a head once. But its key, tags and password are decoded and copied, and a poll keeps them. */
@@ -114,11 +120,11 @@ export class PlainHttp {
     routed: Routed,
     call: ApiCall,
     password: Password,
-    readBody: (() => Promise<Uint8Array>) | null,
+    readBody: () => Promise<Uint8Array>,
   ): Promise<Answer> {
     let login = this.#logins.find(password, call);
     await login.token;
-    const body = readBody === null ? NO_BYTES : await readBody();
+    const body = await readBody();
 
     for (let count = 1; ; count += 1) {
       // Without a token, a certificate would log another user in as soon as authentication is enabled.

@@ -160,6 +160,7 @@ test.each<[string, Parameters<Http>[1], number, RegExp]>([
   ],
   ['PUT KEY', { body: 'x', headers: { 'content-range': 'bytes 0-0/2' } }, 400, /whole value/],
   ['PUT KEY', { body: 'x', headers: { 'content-encoding': 'gzip' } }, 415, /Content-Encoding/],
+  ['PUT KEY', { body: 'x', headers: { 'transfer-encoding': 'gzip, chunked' } }, 400, /only chunk/],
   ['POST KEY', {}, 400, /use PUT/],
   ['POST KEY?add=1.5', {}, 400, /whole number/],
   ['POST KEY?add=9007199254740992', {}, 400, /whole number/],

@@ -61,7 +61,11 @@ export function checkBody({ method, headers }: IncomingMessage, valueBytesMax: n
   const encoding = headers['content-encoding'];
   if (encoding !== undefined && encoding.toLowerCase() !== 'identity')
     throw new BadRequest('a value cannot keep its Content-Encoding; leave that header out', 415);
-  return bytes > 0 || headers['transfer-encoding'] !== undefined;
+  // Node removes only the chunks, and would leave the value in any further coding.
+  const coding = headers['transfer-encoding'];
+  if (coding !== undefined && coding.toLowerCase() !== 'chunked')
+    throw new BadRequest(`Transfer-Encoding is ${quote(coding)}; use only chunked`);
+  return bytes > 0 || coding !== undefined;
 }
 
 export function bodyTooLarge(method: string | undefined, valueBytesMax: number): BadRequest {

@@ -8,7 +8,7 @@
 import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { encode } from '#core/protobuf/index.js';
-import type { OpenWatch, WatchEvent } from '#library/index.js';
+import type { OpenWatch, RelevoError, WatchEvent } from '#library/index.js';
 import { Position, WatchRequest } from '#proto/generated/messages.js';
 import type { KnownCaller } from '#runtime/rpc/caller.js';
 import { parseUpdate } from '#services/proxy/api/watches/watch-updates.js';
@@ -17,6 +17,13 @@ import type { ApiCall, Cluster } from '../handler.js';
 import { SharedCall } from './calls.js';
 import { etag } from './conditions.js';
 import type { Reading, Subject, Version } from './readings.js';
+
+/** These failures of a watch only hide its events, which a poll does not need. */
+const MISSED_EVENTS: ReadonlySet<string> = new Set(['cluster-replaced', 'response-too-large']);
+
+/** A member of etcd that has restarted has forgotten the token, and interrupts each watch until the next login. */
+const toPollError = (error: RelevoError): RelevoError =>
+  error.code === 'watch-interrupted' ? apiError('login-expired') : error;
 
 /** The read after a watch. With `isDoubtful`, the history has a gap, and an equal tag proves nothing. */
 interface Change {
@@ -106,8 +113,8 @@ export class LongPolls {
     const wake = (isDoubtful = false): void =>
       end(async () => ({ reading: await subject.read(group.call, false), isDoubtful }));
     const listen = (event: WatchEvent): void => {
-      if (event.type === 'failure' && event.error.code !== 'cluster-replaced')
-        end(() => Promise.reject(event.error));
+      if (event.type === 'failure' && !MISSED_EVENTS.has(event.error.code))
+        end(() => Promise.reject(toPollError(event.error)));
       else if (event.type !== 'message') wake(true);
       else if (parseUpdate(event.payload).events.length > 0) wake();
       else watch.acknowledge();

@@ -78,7 +78,7 @@ Relevo uses the first value that it finds:
 4. the default
 
 Write times as \`500ms\`, \`2s\`, \`1m\`, \`1.5h\` or \`1d\`, sizes as \`4096\`, \`64KiB\` or \`1.5MiB\`, and lists with commas.
-Words and units take any letter case. Relative paths start in the
+Words and units take any letter case, but \`1M\` is refused, because it could mean a month. Relative paths start in the
 directory of \`.env\`. If a setting is wrong, or \`.env\` has an unknown name, the program says so and does not start.
 
 Each name also works with the prefix \`RELEVO_\`, and then has priority. Use the prefix if Relevo shares the environment or the

@@ -107,9 +107,9 @@ test('the build reports a basic question that the search does not answer', () =>
 });
 
 test('a section is found by a topic that its text lacks', () => {
-  const pages = { 'Use Relevo from a program': section('Leases', 'They end.') };
+  const pages = { "Your team's settings": section('Files and shell scripts', 'They reload.') };
 
-  expect(search(pages, 'service discovery')).toEqual(['Use Relevo from a program: Leases']);
+  expect(search(pages, 'confd')).toEqual(["Your team's settings: Files and shell scripts"]);
 });
 
 test('the build reports the topics of a missing section', () => {

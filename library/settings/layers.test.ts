@@ -87,15 +87,21 @@ describe('variables', () => {
     expect(() => toVariables([layer(values)])).toThrow(message);
   });
 
-  test.each(['ld/preload', 'node-options', 'bash_env', 'path', 'pythonpath', 'optind'])(
-    '%s needs --allow',
-    (key) => {
-      const [layers, name] = [[layer({ [key]: 'x' })], key.toUpperCase().replace(/\W/, '_')];
-      expect(() => toVariables(layers)).toThrow(`--allow ${name}`);
-      expect(() => toVariables(layers, { keepCase: true })).toThrow('steers a loader');
-      expect(valuesOf(toVariables(layers, { allow: [name] }))).toEqual([`${name}=x`]);
-    },
-  );
+  test.each([
+    'ld/preload',
+    'node-options',
+    'bash_env',
+    'path',
+    'pythonpath',
+    'optind',
+    'seconds',
+    'erl/aflags',
+  ])('%s needs --allow', (key) => {
+    const [layers, name] = [[layer({ [key]: 'x' })], key.toUpperCase().replace(/\W/, '_')];
+    expect(() => toVariables(layers)).toThrow(`--allow ${name}`);
+    expect(() => toVariables(layers, { keepCase: true })).toThrow('steers a loader');
+    expect(valuesOf(toVariables(layers, { allow: [name] }))).toEqual([`${name}=x`]);
+  });
 
   test('a name that only contains such a name is harmless', () => {
     expect(toVariables([layer({ 'db/path': '1', node_env: '2', 'old/x': '3' })]).size).toBe(3);

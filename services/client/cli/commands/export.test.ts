@@ -124,6 +124,13 @@ test('a shell gets no PATH without --allow, and a terminal no control character'
   expect(await run('export a/ --format shell --allow PATH')).toMatchObject({ exit: 2, out: '' });
 });
 
+test('as shell, a name that bash keeps for itself gets a warning', async () => {
+  await put({ 'a/uid': '7', 'a/gid': '7', 'a/groups': 'web' });
+  const { exit, out, err } = await run('export a/ --format shell');
+  expect([exit, out]).toEqual([0, "export GID='7'\nexport GROUPS='web'\nexport UID='7'\n"]);
+  expect(err).toMatch(/^"a\/groups" .* bash .*\n"a\/uid" .* bash .*\n$/);
+});
+
 test.each([
   ['a/ a/', 'other than text'],
   ["a/ '' --format env", 'is empty'],

@@ -26,6 +26,7 @@ settings. They leave out the prefix and keys that expire, and refuse a binary
 value, a prefix without keys, and more than import reads. A later prefix wins.
   env          for dotenv, Node's --env-file and Compose. It can't hold a name
                with /, and warns of a value that one of them will misread.
+               Never let a shell read it, which could run a value.
   shell        for sh: db/host becomes export DB_HOST='...'
   json         one flat object, whose values are text
   nested-json  nested objects, with lists. 5432, true and null get their type,

@@ -12,7 +12,7 @@ import { PreconditionFailed } from '../exit-code.js';
 import { formatEnv } from '../formats/env-writer.js';
 import { formatJson } from '../formats/json-writer.js';
 import { parseJson } from '../formats/json.js';
-import { formatShell } from '../formats/shell.js';
+import { formatShell, NAMES_OF_BASH } from '../formats/shell.js';
 import { nestAnyNames, toTypedTree } from '../formats/typed-value.js';
 import {
   checkSize,
@@ -80,7 +80,14 @@ const WRITERS: Readonly<Record<SettingsFormat, Writer>> = {
         `${quoteKey(settings.get(name)?.key ?? name)} is right for dotenv, but ${readers.join(' and ')} will misread it. No spelling suits all readers of .env; use --format json or shell.`,
       ),
     ),
-  shell(settings, { needsAscii, isTerminal }) {
+  shell(settings, context) {
+    const { needsAscii, isTerminal } = context;
+    for (const [name, { key }] of settings) {
+      if (NAMES_OF_BASH.has(name))
+        context.warn(
+          `${quoteKey(key)} sets ${name}, which bash ignores or refuses, also if it runs as sh. Rename it.`,
+        );
+    }
     // Single quotes have no escapes.
     const unprintable = needsAscii ? /[^ -~\t\n]/ : /[^\P{Cc}\t\n]/u;
     for (const { key, value } of needsAscii || isTerminal ? settings.values() : []) {

@@ -13,6 +13,13 @@ const STATEMENT = /(?:#.*|export ([A-Za-z_]\w*)='([^']*(?:'\\''[^']*){0,131072})
 const NOT_AN_EXPORT =
   "expected export NAME='value', as from export --format shell. If it is a .env file, add --format env";
 
+/** Bash keeps its own values for these variables. */
+export const NAMES_OF_BASH: ReadonlySet<string> = new Set(
+  '_ DIRSTACK EPOCHREALTIME EPOCHSECONDS EUID FUNCNAME GROUPS LINENO PIPESTATUS PPID UID'.split(
+    ' ',
+  ),
+);
+
 /** The names must be those of variables. */
 export function formatShell(variables: ReadonlyMap<string, string>): string {
   const quote = (value: string): string => `'${value.replaceAll("'", INNER_QUOTE)}'`;

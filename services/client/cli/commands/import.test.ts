@@ -207,6 +207,7 @@ test.each([
   ['a.properties', 'line 3: Spring', 'a=1\n#---\nspring.config.activate.on-profile=test\nb=2'],
   ['a.properties', 'not UTF-8', Buffer.from('a=é', 'latin1')],
   ['a.sh', 'line 3: expected export', 'export A=\'\n\'\nexport B="$A"'],
+  ['a.pkl', 'does not read .pkl files', 'a = "1" // note'],
   ['a.ini', 'does not read .ini files', 'a = "1" ; note'],
   ['prod.env.tfvars', 'does not read .tfvars files', 'a = "1"'],
 ])('refuses %s with "%s"', async (name, problem, text) => {

@@ -32,7 +32,7 @@ const FORMAT_BY_EXTENSION = new Map<string, ImportFormat>([
 /** Many lines of these formats look like `KEY = VALUE`, but have their own quotes, escapes and comments. */
 const FOREIGN_EXTENSIONS = new Set(
   `ini cfg cnf conf config hocon hcl tf tfvars nomad xcconfig editorconfig npmrc envrc prefs props service gradle
-  json5 hjson jsonnet cue kdl ron edn nix xml plist csv tsv
+  dotenv flaskenv gitconfig yarnrc desktop reg json5 hjson jsonnet cue pkl dhall kdl ron edn nix xml plist csv tsv
   js mjs cjs ts py rb php lua pl go kts groovy exs bash zsh fish ps1 psd1 bat cmd mk`.split(/\s+/),
 );
 

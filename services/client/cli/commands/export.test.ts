@@ -139,6 +139,7 @@ test.each([
   ['a/ --format env --keep-case', 'only for --format shell'],
   ['a/ --to /nowhere/a.toml', 'choose one with --format'],
   ['a/ --to /nowhere/a.env --watch --rev 1', 'cannot be used with'],
+  ['a/ --format env --to /dev/fd/999', 'leave out --to'],
   ['a/ --to /nowhere/identity.json', 'a file of a node'],
 ])('export %s is refused', async (line, problem) => {
   await put({ 'a/x': '1' });
@@ -169,6 +170,21 @@ posixTest.each(['a.env', 'a.txt'])(
     expect(fs.readdirSync(world.planDirectory)).toHaveLength(2);
   },
 );
+
+posixTest('--to creates the file behind links, unless it may be that of a node', async () => {
+  await put({ 'a/x': '1' });
+  fs.mkdirSync(at('deep/etc'), { recursive: true });
+  const links = { etc: 'deep/etc', 'etc/a.env': '../next', 'deep/next': 'real' };
+  const wrong = { 'node.env': 'identity.json', 'circle.env': 'circle.env' };
+  for (const [name, target] of Object.entries({ ...links, ...wrong }))
+    fs.symlinkSync(target, at(name));
+  expect([(await run('export a/ --to', at('etc/a.env'))).exit, read('deep/real')]).toEqual([
+    0,
+    'x=1\n',
+  ]);
+  expect((await run('export a/ --to', at('node.env'))).err).toContain('a file of a node');
+  expect((await run('export a/ --to', at('circle.env'))).err).toContain('ELOOP');
+});
 
 describe('--watch', () => {
   let notes: string;

@@ -6,10 +6,13 @@ import { formatOfName } from '../formats/detect-format.js';
 import type { Invocation } from '../invocation.js';
 import type { Moment } from '../moment.js';
 import { parseSources, type PrefixOptions } from '../prefix-options.js';
+import { followLinks } from '../symbolic-links.js';
 import { SETTINGS_FORMATS } from './settings-file.js';
 
 export const EXPORT_FORMATS = ['text', ...SETTINGS_FORMATS] as const;
 type ExportFormat = (typeof EXPORT_FORMATS)[number];
+
+const DESCRIPTOR = /^\/(dev\/std(in|out|err)|(dev|proc\/\w+)\/fd\/\d+)$/;
 
 export interface ExportOptions extends PrefixOptions {
   readonly format?: ExportFormat;
@@ -55,7 +58,9 @@ export function parseRequest(
   );
   // It may be an unset variable, which would add all keys of the cluster.
   refuse(prefixes.length > 1 && prefixes.includes(''), 'one of the prefixes is empty');
-  if (path !== null) refuseExisting(path, /* force */ true);
+  // Such a name is a link to the file that the shell has opened, which may be a log.
+  refuse(DESCRIPTOR.test(path ?? ''), `${path} can't be replaced; to print, leave out --to`);
+  if (path !== null) refuseExisting(followLinks(path), /* force */ true);
   const [first = '', ...others] = prefixes;
   const [source = { prefix: invocation.key(first), isOptional: true }, ...later] =
     format === 'text' ? [] : parseSources(invocation, [first, ...others], options);

@@ -1,12 +1,12 @@
 /** The file of `export --to`. A program may read it at any moment, so it is only ever replaced as a whole. */
-import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { AtomicFile, WriteFailed } from '#runtime/lifecycle/atomic-file.js';
+import { followLinks } from '../symbolic-links.js';
 
 /** Follows a symbolic link. The new file gets the mode and the owner of the old one. Throws `WriteFailed`. */
 export function openTarget(path: string): AtomicFile {
-  if (!existsSync(path)) return new AtomicFile(path);
-  const [realPath, like] = orWriteFailed(path, () => [realpathSync(path), statSync(path)] as const);
-  return new AtomicFile(realPath, { like });
+  const like = orWriteFailed(path, () => statSync(path, { throwIfNoEntry: false }));
+  return new AtomicFile(followLinks(path), like && { like });
 }
 
 /** Returns false, and leaves the file alone, if it has these bytes already. Throws `WriteFailed`. */

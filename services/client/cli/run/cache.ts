@@ -8,6 +8,7 @@ import { writeAtomically } from '#runtime/lifecycle/atomic-file.js';
 import { errorCode } from '#runtime/lifecycle/file-calls.js';
 import { PreconditionFailed } from '../exit-code.js';
 import type { Settings } from '../settings.js';
+import { followLinks } from '../symbolic-links.js';
 
 const HEADER = '# The cache of "relevo run". It may hold secrets. You can delete it.\n';
 const WRITABLE_BY_OTHERS = 0o022;
@@ -56,8 +57,9 @@ export class Cache {
       savedAt: new Date().toISOString(),
       layers: layers.map((layer) => [...layer]),
     };
-    mkdirSync(dirname(this.path), { recursive: true, mode: DIRECTORY_MODE });
-    writeAtomically({ path: this.path, text: `${HEADER}${JSON.stringify(content)}\n` });
+    const path = followLinks(this.path);
+    mkdirSync(dirname(path), { recursive: true, mode: DIRECTORY_MODE });
+    writeAtomically({ path, text: `${HEADER}${JSON.stringify(content)}\n` });
   }
 
   #read(): { readonly text: string; readonly isTrusted: boolean } | null {

@@ -1,6 +1,6 @@
 /** `relevo run` with real programs, signals and terminals. */
 import { spawnSync } from 'node:child_process';
-import { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { PassThrough } from 'node:stream';
@@ -230,6 +230,27 @@ describe('--cache', () => {
     expect(await runAs('root:secret')).toMatchObject({ status: 0, out: 'ran\n' });
     for (const user of ['root:wrong', 'app:password', ''])
       expect(await runAs(user)).toMatchObject({ status: 2, out: '' });
+  });
+
+  test('does not serve if each of several endpoints rejects the certificate', async () => {
+    const { fixture, run } = await setUp({ 'a/v': '1' }, await ownCluster({ nodes: 1, tls: true }));
+    const endpoints = [fixture.endpoint, fixture.endpoint.replace('127.0.0.1', 'localhost')];
+    const runWith = (variables: object) =>
+      run(`a/ --cache cache --endpoints ${endpoints.join()}`, ['echo', 'ran'], variables);
+    expect(await runWith({})).toMatchObject({ status: 0, out: 'ran\n' });
+    const authority = join(fixture.cluster.tlsDirectory ?? '', 'client-ca.pem');
+    expect(await runWith({ RELEVO_TLS_DIR: '', RELEVO_CACERT: authority })).toEqual({
+      status: 2,
+      out: '',
+      err: expect.stringContaining('the client has no certificate') as string,
+    });
+  });
+
+  test('follows a symbolic link, also before its file exists', async () => {
+    const { fixture, run } = await setUp({ 'a/v': '1' });
+    symlinkSync('real', join(fixture.directory, 'link'));
+    expect(await run('a/ --cache link', ['true'])).toMatchObject({ status: 0, err: '' });
+    expect(readFileSync(join(fixture.directory, 'real'), 'utf8')).toContain('"a/v"');
   });
 
   test('never replaces another file', async () => {

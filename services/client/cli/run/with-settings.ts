@@ -1,6 +1,7 @@
 /** The work of `relevo run`: it reads the settings from the cluster or the cache, and follows them. */
 import process from 'node:process';
 import { toClientOptions } from '#library/configuration.js';
+import { timeoutUntil } from '#library/durations.js';
 import { Relevo, RelevoError, type RelevoClient } from '#library/index.js';
 import { followSettings, type SettingsListener } from '#library/settings/follow.js';
 import {
@@ -45,7 +46,7 @@ export class Run {
   readonly #options: RunOptions;
   readonly #cache: Cache | null;
   #clusterId: string | null;
-  /** The invocation's client waits for a connection, so a start with a cache has its own. */
+  /** The invocation has no client without a connection, so a start with a cache has its own. */
   #ownClient: Relevo | undefined;
 
   constructor(invocation: Invocation, sources: readonly Source[], options: RunOptions) {
@@ -98,21 +99,27 @@ export class Run {
     const { settings } = this.#invocation;
     // While the cluster of the working directory is stopped, another one may have its port.
     if (settings.unreachableReason !== null) this.#clusterId = cached.clusterId ?? 'unknown';
-    const options = toClientOptions({ ...settings, clusterId: this.#clusterId });
-    const client = new Relevo(settings.endpoints, { ...options, name: 'relevo' });
-    this.#ownClient = client;
+    const options = {
+      ...toClientOptions({ ...settings, clusterId: this.#clusterId }),
+      name: 'relevo',
+    };
+    const timeoutMs = settings.isTimeoutGiven ? settings.timeoutMs : CACHE_AFTER_MS;
+    const endsAt = performance.now() + timeoutMs;
     try {
-      const snapshot = await readSnapshot(client, this.#sources, {
+      // If several endpoints all reject our certificate, only `connect` says so. A call would just time out.
+      this.#ownClient = await Relevo.connect(settings.endpoints, { ...options, timeoutMs });
+      const snapshot = await readSnapshot(this.#ownClient, this.#sources, {
         ...this.#invocation.readOptions(),
-        timeoutMs: settings.isTimeoutGiven ? settings.timeoutMs : CACHE_AFTER_MS,
+        timeoutMs: timeoutUntil(endsAt),
       });
-      return [client, this.#toVersion(toLayers(snapshot))];
+      return [this.#ownClient, this.#toVersion(toLayers(snapshot))];
     } catch (error) {
       if (!(error instanceof RelevoError) || isRefusal(error)) throw error;
       this.#note(
         `starting with the settings that ${this.#cache?.path} has saved at ${cached.savedAt}, because the cluster cannot be reached: ${error.reason}`,
       );
-      return [client, { ...this.#toVersion(cached.layers), isFromCache: true }];
+      this.#ownClient ??= new Relevo(settings.endpoints, options);
+      return [this.#ownClient, { ...this.#toVersion(cached.layers), isFromCache: true }];
     }
   }
 

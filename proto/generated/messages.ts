@@ -1793,14 +1793,6 @@ export const SetReadOnlyRequest: MessageType<SetReadOnlyRequest, SetReadOnlyRequ
   [[1, 'is_read_only', 'bool']],
 );
 
-export interface SetReadOnlyResponse {
-  header?: ResponseHeader | undefined;
-}
-export const SetReadOnlyResponse: MessageType<SetReadOnlyResponse, SetReadOnlyResponse> =
-  messageType('relevo.v1.SetReadOnlyResponse', () => ({ header: undefined }), [
-    [1, 'header', 'message', { type: () => ResponseHeader }],
-  ]);
-
 export interface MemberDescription {
   id: number;
   name: string;
@@ -2504,7 +2496,7 @@ export const RPCS = {
   SetReadOnly: {
     path: '/relevo.v1.Extensions/SetReadOnly',
     request: SetReadOnlyRequest,
-    response: SetReadOnlyResponse,
+    response: AlarmResponse,
     requestStream: false,
     responseStream: false,
   },

@@ -1,6 +1,6 @@
 /** An operator who makes the cluster read-only again and again, through the proxies. The cluster is open at its end. */
 import { decode } from '#core/protobuf/index.js';
-import { SetReadOnlyResponse } from '#proto/generated/messages.js';
+import { AlarmResponse } from '#proto/generated/messages.js';
 import type { ReadOnlyPhases } from '../invariants/read-only-phases.js';
 import { ApiClient, encoded, type ClientSetup, type Script } from './client.js';
 
@@ -32,7 +32,7 @@ export class Closer extends ApiClient {
     if (result.outcome !== 'ok') return false;
     if (isReadOnly) {
       this.world.count('operator: read-only on');
-      this.phases.acknowledged(decode(SetReadOnlyResponse, result.payload).header?.revision ?? 0);
+      this.phases.acknowledged(decode(AlarmResponse, result.payload).header?.revision ?? 0);
     }
     return true;
   }

@@ -13,7 +13,7 @@ export const register: Command<[string[], string[]], RegisterOptions> = {
   takesProgram: true,
   options(parser) {
     parser
-      .usage('[options] <key> <value> -- <program...>')
+      .usage('[options] <key> <value> -- <program>')
       .option('--check <url>', 'keep the key only while this URL has a status below 400', parseUrl)
       .option(
         '--ttl <time>',

@@ -21,7 +21,7 @@ export const run: Command<[string[], string[]], RunOptions> = {
   takesProgram: true,
   options(parser) {
     addPrefixOptions(parser)
-      .usage('[options] <prefix...> -- <program...>')
+      .usage('[options] <prefix...> -- <program>')
       .option('--restart', 'stop the program after a change, and start it again')
       .option('--cache <file>', 'save the last good settings, and start from them in an outage')
       .addOption(graceOption())

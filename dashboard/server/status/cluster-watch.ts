@@ -20,6 +20,8 @@ import { RouterReports } from './router-reports.js';
 import { SafetyChecker } from './safety-checker.js';
 
 const LINES_KEPT = 1_000;
+/** How long the first reports may take. A node that has sent none by then is silent. */
+const FIRST_REPORTS_MS = 3_000;
 const LASTING_PROBLEMS: ReadonlySet<string> = new Set(['failed', 'unreadable-entry']);
 
 /** What the proxy knows about the cluster, and how the dashboard reaches the nodes. */
@@ -40,6 +42,7 @@ export class ClusterWatch {
   readonly #options: WatchOptions;
   readonly #startedAt = performance.now();
   #nodeWatches: readonly NodeReports[] = [];
+  #awaitsReportsUntil = -Infinity;
   readonly #checker = new SafetyChecker();
   readonly #feed: FeedLine[] = [];
   /** How many lines the feed has had in total. */
@@ -62,6 +65,20 @@ export class ClusterWatch {
     if (this.isWatching) return;
     this.#syncWatchesWithMembers();
     this.#options.supervisor?.startPolling();
+  }
+
+  /** This proxy has not listened until now. So the nodes are unknown, and not silent, until they have reported. */
+  awaitReports(): void {
+    this.#awaitsReportsUntil = this.#now() + FIRST_REPORTS_MS;
+  }
+
+  /** A proxy that has just started also needs a moment to reach the leader. */
+  #isAwaitingReports(members: readonly MemberStatus[], serves: boolean): boolean {
+    const running = members.filter(({ state }) => state === 'up' || state === 'silent');
+    const haveReported = running.every(({ state, status }) => state === 'up' && status);
+    const hasLeader = running.some(({ status }) => status?.role === 'leader');
+    if (haveReported && (serves || !hasLeader)) this.#awaitsReportsUntil = -Infinity;
+    return this.#now() < this.#awaitsReportsUntil;
   }
 
   #syncWatchesWithMembers(): void {
@@ -107,11 +124,13 @@ export class ClusterWatch {
     if (this.isWatching) this.#syncWatchesWithMembers();
     const { view, cluster, proxyName, isOverEtcd } = this.#options;
     const { health, nodes: nodeViews, clockMs, certificateWarning } = cluster();
+    const members = this.#nodeWatches.map((watch) => this.#memberStatus(watch, nodeViews));
+    const isAwaiting = this.#isAwaitingReports(members, health?.serves === true);
     return {
       atMs: this.#now(),
       clockMs,
       certificateWarning,
-      members: this.#nodeWatches.map((watch) => this.#memberStatus(watch, nodeViews)),
+      members: isAwaiting ? members.map((member) => ({ ...member, state: 'unknown' })) : members,
       health,
       links: isOverEtcd ? [] : this.#linkStatuses(),
       flights: [], // Only the simulator can see messages in flight.

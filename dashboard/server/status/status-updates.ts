@@ -24,6 +24,8 @@ const ELECTION_TICKS = { each: 10, eachRound: 100 };
 const ELECTION_STATUSES_MAX = 32;
 /** The watch continues this long after the last request, so that a reload or a slow line does not interrupt it. */
 const LINGER_MS = 15_000;
+/** Without a tick for this long, the proxy was frozen, and its reports are old through no fault of the nodes. */
+const FROZEN_MS = 1_500;
 const CURSOR_PATTERN = /^(\w+)\.(\d{1,15})\.(\d{1,15})$/;
 
 /** What the viewers with the same disclosure share. */
@@ -43,6 +45,7 @@ export class StatusUpdates {
   #ticks = 0;
   #ticksWithoutLeader = 0;
   #requestedAt = 0;
+  #awakeAt = -Infinity;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(watch: ClusterWatch) {
@@ -58,6 +61,7 @@ export class StatusUpdates {
   after(cursor: string, disclosure: Disclosure): CompressibleBody {
     this.#requestedAt = performance.now();
     this.#watch.start();
+    this.#noteAwake(this.#requestedAt);
     this.#timer ??= setInterval(() => this.#tick(), TICK_MS).unref();
 
     const { answersByCursor } = this.#audience(disclosure);
@@ -75,6 +79,7 @@ export class StatusUpdates {
   stop(): void {
     clearInterval(this.#timer);
     this.#timer = undefined;
+    this.#awakeAt = -Infinity;
     for (const { answersByCursor } of this.#audiences.values()) answersByCursor.clear();
     this.#watch.stop();
   }
@@ -85,8 +90,14 @@ export class StatusUpdates {
     return audience;
   }
 
+  #noteAwake(now: number): void {
+    if (now - this.#awakeAt > FROZEN_MS) this.#watch.awaitReports();
+    this.#awakeAt = now;
+  }
+
   #tick(): void {
     const now = performance.now();
+    this.#noteAwake(now);
     this.#ticks += 1;
     for (const [disclosure, { answersByCursor, history }] of this.#audiences) {
       if (this.#ticks % TICKS_PER_ROUND === 0) answersByCursor.clear();

@@ -23,6 +23,8 @@ export interface Frame {
   /** The position in the playground's script (its recorded actions). Other sources have none. */
   readonly moment?: Moment;
   readonly values?: NodeValues;
+  /** Frames before this one were removed to save memory. That time was measured, so it is no gap. */
+  readonly followsThinning?: true;
 }
 
 export interface ActionAnswer {
@@ -62,6 +64,8 @@ export interface SourceEvents {
   forked(atMs: number): void;
   /** Reports the age in ms of a frame that may be out of date, or null when the newest frame is current again. */
   silence(ms: number | null): void;
+  /** Nothing is known about the time from the newest frame until `atMs`. */
+  unknown?(atMs: number): void;
   /** Shows an error to the user. Null removes it. */
   error(text: string | null): void;
   calls(calls: readonly CallStatus[]): void;

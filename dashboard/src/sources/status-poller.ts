@@ -101,7 +101,6 @@ export class StatusPoller {
 
     this.#listener.error(null);
     this.#listener.silence(null);
-    this.#reportIfOld();
 
     // Nodes send old events again to a restarted proxy.
     const lines = feed.map((line) => ({ ...line, atMs: line.atMs + this.#clockOffsetMs }));
@@ -114,6 +113,7 @@ export class StatusPoller {
       this.#newestStatusMs = atMs;
       this.#listener.frame({ status: { ...each, atMs } });
     }
+    this.#reportIfOld();
   }
 
   #reportFailure(error: unknown): void {
@@ -121,12 +121,19 @@ export class StatusPoller {
     const refusal = error instanceof Refusal ? error : null;
     this.#listener.error(refusal?.message ?? null);
     if (refusal?.isUnauthorised === true) this.#listener.accessEnded();
-    this.#listener.silence(performance.now() - this.#requestedAt);
+    this.#reportSilence();
   }
 
   #reportIfOld(): void {
+    if (performance.now() - this.#requestedAt > AGE_MS_MAX) this.#reportSilence();
+  }
+
+  #reportSilence(): void {
     const ageMs = performance.now() - this.#requestedAt;
-    if (ageMs > AGE_MS_MAX) this.#listener.silence(ageMs);
+    batch(() => {
+      this.#listener.silence(ageMs);
+      this.#listener.unknown?.(this.#newestStatusMs + ageMs);
+    });
   }
 }
 

@@ -77,6 +77,10 @@ const events: SourceEvents = {
   silence(ms) {
     silentMs.value = ms;
   },
+  unknown(atMs) {
+    timeline.addUnknown(atMs);
+    timelineVersion.value += 1;
+  },
   calls(latestCalls) {
     calls.value = latestCalls;
   },

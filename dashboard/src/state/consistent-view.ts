@@ -96,10 +96,14 @@ function withAcknowledgedEntries(report: NodeStatus, leader: NodeStatus): NodeSt
   };
 }
 
-/** Whether some node can reach a majority of the voters. */
+/** A node whose disk is full or broken runs, but can neither vote nor take entries. */
+export const hasFailed = ({ state, status }: MemberStatus): boolean =>
+  state === 'up' && (status?.failure ?? '') !== '';
+
+/** Whether some node can reach a majority of the voters that work. */
 export function hasMajority({ members, links }: ClusterStatus): boolean {
   const voters = members.filter(({ status }) => status?.role !== 'learner');
-  const running = voters.filter(({ state }) => state === 'up').map(({ node }) => node);
+  const running = voters.filter((each) => each.state === 'up' && !hasFailed(each)).map(({ node }) => node);
   const isCut = (one: number, other: number) =>
     links.some(({ from, to, cut }) => cut && from === one && to === other);
   return running.some((one) => {

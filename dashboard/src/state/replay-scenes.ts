@@ -16,6 +16,7 @@ import { NO_NODE } from '../sources/source.js';
 import { currentReports, findLeader, hasMajority, isSimulated } from './consistent-view.js';
 import { failedAtMs, HEALTH_LAG_MS } from './elections.js';
 import { findLeadership, type Timeline } from './timeline.js';
+import { isUnknown } from './unknown-status.js';
 
 export type Step = Readonly<
   | { kind: 'led' | 'won'; node: number; term: number }
@@ -24,7 +25,7 @@ export type Step = Readonly<
   | { kind: 'held'; requests: number }
   | { kind: 'no-majority' }
   | { kind: 'asked' | 'undecided'; candidates: readonly number[]; term: number }
-  | { kind: 'resumed'; node: number; requests: number; failover: Failover }
+  | { kind: 'resumed'; node: number; requests: number }
 >;
 
 export interface Scene {
@@ -60,7 +61,7 @@ function findEvidence(timeline: Timeline, status: ClusterStatus): Evidence | nul
   const failover = status.proxies[0]?.lastFailover;
   if (failover === undefined) return null;
   const [failedMs, electedMs] = [failedAtMs(failover, status.atMs), status.atMs - failover.agoMs];
-  const all = timeline.frames.map((frame) => frame.status);
+  const all = timeline.frames.flatMap(({ status }) => (isUnknown(status) ? [] : status));
   const first = all.findLastIndex((each) => each.atMs <= failedMs && servingLeader(each));
   const last = all.findIndex(
     (each) => each.atMs >= electedMs + HEALTH_LAG_MS && servingLeader(each)?.term === failover.term,
@@ -79,11 +80,11 @@ function findEvidence(timeline: Timeline, status: ClusterStatus): Evidence | nul
   };
 }
 
-/** The leader and its term, if the nodes and the proxy agree on it. */
+/** The leader and its term, if the nodes and the proxy agree on it, and writes work. */
 function servingLeader(status: ClusterStatus) {
   const leadership = findLeadership({ status });
   const isAgreed = leadership.leader !== NO_NODE && leadership.leader === status.proxies[0]?.leader;
-  return isAgreed ? leadership : undefined;
+  return isAgreed && status.health?.serves !== false ? leadership : undefined;
 }
 
 const findMember = ({ members }: ClusterStatus, node: number): MemberStatus | undefined =>
@@ -220,7 +221,7 @@ class SceneBuilder {
         : member,
     );
     this.#add(
-      { kind: 'resumed', node: failover.to, requests: this.#queued, failover },
+      { kind: 'resumed', node: failover.to, requests: this.#queued },
       { ...after, members },
     );
   }

@@ -15,7 +15,7 @@ import type { LessonSource } from './lessons.js';
 import { findCell, type CellState } from './log-columns.js';
 import type { Playback } from './playback-state.js';
 import { Timeline } from './timeline.js';
-import { markUnknown } from './unknown-status.js';
+import { isUnknown } from './unknown-status.js';
 
 export type View = 'cluster' | 'data' | 'metrics' | 'lessons';
 
@@ -92,7 +92,7 @@ export const frames = fromTimeline(() => [...timeline.frames]);
 export const feed = fromTimeline(() => [...timeline.lines].sort((a, b) => a.atMs - b.atMs));
 export const periods = fromTimeline(() => [...timeline.periods]);
 
-/** True if the proxy does not answer, or refuses to send updates. The newest frame is then the last known state. */
+/** True if the proxy does not answer, or refuses to send updates. The newest frame is then unknown. */
 export const isDisconnected = computed(() => silentMs.value !== null);
 
 /** The frame (the status of the cluster) at the selected time, with the newest report of each node. */
@@ -107,9 +107,7 @@ const reportedFrame = computed<Frame | null>(() => {
     const status = statusAt(before.status, later, feed.value, cursorMs);
     return status === before.status ? before : { ...before, status };
   }
-  const newest = all.at(-1);
-  if (newest === undefined) return null;
-  return isDisconnected.value ? { ...newest, status: markUnknown(newest.status) } : newest;
+  return all.at(-1) ?? null;
 });
 
 /** The frame that the views draw. */
@@ -119,6 +117,18 @@ export const frame = computed<Frame | null>(() => {
   const status = scene.value?.status ?? timeline.consistent(reported.status);
   return status === reported.status ? reported : { ...reported, status };
 });
+
+/** Whether nothing was measured at the moment that is shown. */
+export const isUnmeasured = computed(() => frame.value !== null && isUnknown(frame.value.status));
+
+/** Whether the proxy answers, but still waits for the reports of the nodes. */
+export const isLoading = computed(
+  () =>
+    isUnmeasured.value &&
+    sourceKind.value === 'live' &&
+    cursor.value === null &&
+    !isDisconnected.value,
+);
 
 /** The leader whose report sets the moment of the drawn logs. The playground needs none. */
 export const viewpoint = computed(() => {

@@ -70,3 +70,42 @@ test('a past that loads late goes before the known frames', () => {
   expect(times(timeline)).toEqual([0, 10, 20, 30]);
   expect(timeline.periods.map(({ fromMs }) => fromMs)).toEqual([0, 10]);
 });
+
+const LEADER = memberOf(1, 'leader', 1);
+const measuredAt = (atMs: number, member = LEADER): Frame => ({
+  status: { ...frameAt(atMs, member).status, links: [], proxies: [] },
+});
+const stateAt = (timeline: Timeline, ms: number) =>
+  timeline.frames[timeline.frameIndexAt(ms)]?.status.members[0]?.state;
+
+test('a silence is unknown from the last measurement on, and needs only two frames', () => {
+  const timeline = timelineOf(measuredAt(0));
+  for (let atMs = 3_000; atMs <= 9_000; atMs += 500) timeline.addUnknown(atMs);
+  expect(times(timeline)).toEqual([0, 250, 9_000]);
+  // This status was on its way for a while.
+  timeline.add(measuredAt(8_000));
+  expect([0, 300, 7_999, 9_000].map((ms) => stateAt(timeline, ms)).join()).toBe(
+    'up,unknown,unknown,up',
+  );
+  expect(timeline.periods.map(({ isUnknown }) => isUnknown)).toEqual([undefined, true, undefined]);
+});
+
+test('the time in which no dashboard was open is unknown', () => {
+  const timeline = timelineOf(measuredAt(60_000));
+  timeline.addPast([measuredAt(0), measuredAt(2_000)]);
+  expect([1_000, 30_000].map((ms) => stateAt(timeline, ms))).toEqual(['up', 'unknown']);
+});
+
+test('after two hours, a short outage is as long as it was, also in a recording', () => {
+  const timeline = new Timeline();
+  for (let atMs = 0; atMs < 7_200_000; atMs += 250) {
+    const isDown = atMs >= 10_250 && atMs < 11_000;
+    const isSilent = atMs > 20_000 && atMs < 21_000;
+    if (isSilent) timeline.addUnknown(atMs);
+    else timeline.add(measuredAt(atMs, isDown ? { ...LEADER, state: 'down' } : LEADER));
+  }
+  expect(timeline.frames.length).toBeLessThanOrEqual(3_000);
+  const moments = [10_249, 10_250, 10_999, 11_000, 20_500, 21_000, 600_123];
+  for (const each of [timeline, timelineOf(...timeline.frames)])
+    expect(moments.map((ms) => stateAt(each, ms)).join()).toBe('up,down,down,up,unknown,up,up');
+});

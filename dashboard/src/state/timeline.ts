@@ -1,6 +1,9 @@
 /**
  * Keeps the history that the time slider moves through: frames (statuses of the cluster) and feed lines (events). To
  * bound the memory, old frames are thinned out, and the oldest lines are dropped.
+ *
+ * A frame holds until the next one. So a time without measurements has frames too, whose state is unknown: one at its
+ * beginning, and one at its end. The present is simply the newest frame.
  */
 import { addToFeed } from '#core/events/feed.js';
 import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.js';
@@ -12,17 +15,24 @@ import {
   REPORT_AGE_MS_MAX,
 } from './consistent-view.js';
 import { isElectionLine } from './elections.js';
+import { isUnknown, unknownAt } from './unknown-status.js';
 
 const FRAMES_MAX = 3_000;
 /** The number of newest frames that are never thinned out. */
 const RECENT_FRAMES = 1_500;
+/** If thinning leaves more old frames than this, the oldest are dropped. */
+const OLD_FRAMES_MAX = 1_200;
 const LINES_MAX = 5_000;
+/** A gap begins this long after the last measurement, when the next one was due. */
+const GAP_DELAY_MS = 250;
 
 /** A period with one term and one leader. `leader` is `NO_NODE` if there was none. */
 export interface LeadershipPeriod {
   readonly fromMs: number;
   readonly term: number;
   readonly leader: number;
+  /** Nothing was measured, so there may have been a leader. */
+  readonly isUnknown?: true;
 }
 
 export class Timeline {
@@ -37,15 +47,43 @@ export class Timeline {
   }
 
   add(frame: Frame): void {
+    const { status } = frame;
+    this.#discardGapAfter(status.atMs);
+    const last = this.frames.at(-1)?.status;
+    if (last !== undefined && beginsGap(last, frame))
+      this.#append({ status: unknownAt(last, last.atMs + GAP_DELAY_MS) });
+    this.#append(isUnknown(status) ? { status: unknownAt(status, status.atMs) } : frame);
+    if (this.frames.length > FRAMES_MAX) this.#thinOutOldFrames();
+  }
+
+  /** Records that nothing is known from the newest frame until `atMs`. */
+  addUnknown(atMs: number): void {
+    const last = this.frames.at(-1)?.status;
+    if (last !== undefined && atMs > last.atMs) this.add({ status: unknownAt(last, atMs) });
+  }
+
+  /** On a slow line, a status arrives after its time was given up as unknown. */
+  #discardGapAfter(atMs: number): void {
+    const isOutdated = (frame: Frame | undefined): boolean =>
+      frame !== undefined && frame.status.atMs > atMs && isUnknown(frame.status);
+    while (isOutdated(this.frames.at(-1))) this.frames.pop();
+    const period = this.periods.at(-1);
+    if (period?.isUnknown === true && period.fromMs > atMs) this.periods.pop();
+  }
+
+  #append(frame: Frame): void {
+    const { status } = frame;
+    const isGap = isUnknown(status);
+    const lastTwo = this.frames.slice(-2);
+    const extendsGap = isGap && lastTwo.filter((each) => isUnknown(each.status)).length === 2;
     // If several frames have the same time, keep only the last one.
-    if (this.frames.at(-1)?.status.atMs === frame.status.atMs) this.frames.pop();
+    if (extendsGap || lastTwo.at(-1)?.status.atMs === status.atMs) this.frames.pop();
     this.frames.push(frame);
+
     const { term, leader } = findLeadership(frame);
     const newest = this.periods.at(-1);
-    if (newest?.term !== term || newest.leader !== leader) {
-      this.periods.push({ fromMs: frame.status.atMs, term, leader });
-    }
-    if (this.frames.length > FRAMES_MAX) this.#thinOutOldFrames();
+    if (newest?.term !== term || newest.leader !== leader || (newest.isUnknown ?? false) !== isGap)
+      this.periods.push({ fromMs: status.atMs, term, leader, ...(isGap && { isUnknown: true }) });
   }
 
   /** Inserts those of the frames that are older than all known ones. */
@@ -101,11 +139,32 @@ export class Timeline {
     this.periods = this.periods.filter(({ fromMs }) => fromMs < atMs);
   }
 
-  /** Removes every other frame, except among the recent ones. */
+  /** Removes every other old frame, but none next to a change. So even a short outage stays as long as it was. */
   #thinOutOldFrames(): void {
-    const old = this.frames.slice(0, -RECENT_FRAMES).filter((_frame, index) => index % 2 === 0);
-    this.frames = [...old, ...this.frames.slice(-RECENT_FRAMES)];
+    const old = this.frames.slice(0, -RECENT_FRAMES);
+    const outlines = old.map(outline);
+    const isSpare = (index: number): boolean =>
+      index % 2 === 1 &&
+      outlines[index - 1] === outlines[index] &&
+      outlines[index + 1] === outlines[index];
+    const kept = old.flatMap((frame, index): Frame[] => {
+      if (isSpare(index)) return [];
+      return [isSpare(index - 1) ? { ...frame, followsThinning: true } : frame];
+    });
+    this.frames = [...kept.slice(-OLD_FRAMES_MAX), ...this.frames.slice(-RECENT_FRAMES)];
   }
+}
+
+/** Whether the measurements stop after `last`. They also do in a hidden tab, and while no dashboard is open. */
+function beginsGap(last: ClusterStatus, { status, followsThinning }: Frame): boolean {
+  if (isSimulated(last) || isUnknown(last) || followsThinning === true) return false;
+  return status.atMs - last.atMs > (isUnknown(status) ? GAP_DELAY_MS : REPORT_AGE_MS_MAX);
+}
+
+/** What the headline says about a frame, as a text to compare. */
+function outline(frame: Frame): string {
+  const { members, health } = frame.status;
+  return JSON.stringify([findLeadership(frame), members.map(({ state }) => state), health]);
 }
 
 /** The highest term of all running nodes, and the leader of that term. */

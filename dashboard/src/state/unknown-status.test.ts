@@ -1,6 +1,6 @@
 import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
 import { findLeadership } from './timeline.js';
-import { markUnknown } from './unknown-status.js';
+import { unknownAt } from './unknown-status.js';
 
 test('no node is shown as alive while the proxy is silent', () => {
   const member = {
@@ -15,7 +15,7 @@ test('no node is shown as alive while the proxy is silent', () => {
     flights: [],
     examined: 9,
     faults: ['#1 is slow'],
-    links: [{ from: 1, to: 2, cut: false, open: true, sent: [{ to: 2, kind: 'x', count: 1 }] }],
+    links: [{ from: 1, to: 2, cut: true, open: true, sent: [{ to: 2, kind: 'x', count: 1 }] }],
     proxies: [
       {
         name: 'proxy',
@@ -30,10 +30,10 @@ test('no node is shown as alive while the proxy is silent', () => {
     ],
     health: { serves: true, voters: 3, votersCounted: 3, failuresTolerated: 1 },
   } as unknown as ClusterStatus;
-  const shown = markUnknown(status);
+  const shown = unknownAt(status, 9);
   expect(findLeadership({ status: shown }).leader).toBe(0);
   expect(shown).toMatchObject({ examined: 0, health: undefined, faults: [] });
-  expect(shown.links[0]).toMatchObject({ open: false, sent: [] });
+  expect(shown.links[0]).toMatchObject({ cut: false, open: false, sent: [] });
   expect(shown.proxies[0]).toMatchObject({ up: false, leader: 0, routes: [] });
   expect(shown.proxies[0]?.lastHold).toBeUndefined();
 });

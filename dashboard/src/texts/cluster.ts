@@ -115,10 +115,6 @@ export const CLUSTER_TEXTS = {
     'Un líder necesita {majority} de {all} nodos. Recupere {missing} para restablecer el servicio.',
     'Un leader a besoin de {majority} nœuds sur {all}. Relancez-en {missing} pour rétablir le service.',
   ],
-  'Until then, there was no majority. Requests that could not wait failed.': [
-    'Hasta entonces no hubo mayoría. Las peticiones que no podían esperar fallaron.',
-    'Jusque-là, il n’y avait pas de majorité. Les requêtes qui ne pouvaient pas attendre ont échoué.',
-  ],
   '{name} is back, as a follower.': [
     '{name} ha vuelto, como seguidor.',
     '{name} est de retour, comme suiveur.',
@@ -140,10 +136,6 @@ export const CLUSTER_TEXTS = {
       'Un líder necesita {majority} de {all} nodos, pero el proxy solo oye a {up}. Revise los demás y sus enlaces.',
       'Un leader a besoin de {majority} nœuds sur {all}, mais le proxy n’en entend que {up}. Vérifiez les autres et leurs liens.',
     ],
-  'Requests that could not wait so long had failed. Writes now go to {name}.': [
-    'Las peticiones que no podían esperar tanto fallaron. Las escrituras van ahora a {name}.',
-    'Les requêtes qui ne pouvaient pas attendre autant ont échoué. Les écritures vont maintenant à {name}.',
-  ],
   'This traffic needs the proxy, like a client of etcd.': [
     'Este tráfico necesita el proxy, como un cliente de etcd.',
     'Ce trafic a besoin du proxy, comme un client d’etcd.',
@@ -180,10 +172,6 @@ export const CLUSTER_TEXTS = {
   'A majority voted for {name}, and it became the leader.': [
     'Una mayoría votó por {name}, que pasó a ser el líder.',
     'Une majorité a voté pour {name}, qui est devenu le leader.',
-  ],
-  'The held requests went on. Writes now go to {name}.': [
-    'Las peticiones retenidas siguieron su camino. Las escrituras van ahora a {name}.',
-    'Les requêtes gardées sont reparties. Les écritures vont maintenant à {name}.',
   ],
   'Writes now go to {name}.': [
     'Las escrituras van ahora a {name}.',
@@ -495,4 +483,12 @@ export const CLUSTER_TEXTS = {
     'mensajes en camino entre los procesos',
     'messages en route entre les processus',
   ],
+  "The requests that still waited went on. Writes now go to {name}.": ["Las peticiones que aún esperaban siguieron su camino. Las escrituras van ahora a {name}.", "Les requêtes encore en attente sont reparties. Les écritures vont maintenant à {name}."],
+  "nothing was measured": ["no se midió nada", "rien n’a été mesuré"],
+  "waiting for the nodes": ["esperando a los nodos", "en attente des nœuds"],
+  "{up} of {all} answering": ["responden: {up} de {all}", "réponses : {up} sur {all}"],
+  "A write needs {majority} of {all} nodes, but {names} cannot write. Check the disks.": ["Una escritura necesita {majority} de {all} nodos, pero no se puede escribir en {names}. Revise los discos.", "Une écriture a besoin de {majority} nœuds sur {all}, mais elle est impossible sur {names}. Vérifiez les disques."],
+  "There is a leader, but the proxy finds that writes do not work.": ["Hay un líder, pero el proxy detecta que las escrituras no funcionan.", "Il y a un leader, mais le proxy constate que les écritures ne passent pas."],
+  "The proxy sends writes to {name}, not to the leader.": ["El proxy envía las escrituras a {name}, no al líder.", "Le proxy envoie les écritures à {name}, et non au leader."],
+  "The proxy sends writes and reads to the leader.": ["El proxy envía las escrituras y las lecturas al líder.", "Le proxy envoie les écritures et les lectures au leader."],
 } as const;

@@ -8,8 +8,11 @@ import {
   cursor,
   frame,
   isDetailed,
+  isLoading,
   isOverEtcd,
   isPresenting,
+  isUnmeasured,
+  periods,
   scene,
   sourceError,
 } from '../../state/store.js';
@@ -27,7 +30,7 @@ import { Headline, ReplayNarration, Narration } from './narration.js';
 export function ClusterView() {
   const status = frame.value?.status;
   // Without a status, a banner tells of an error.
-  if (status === undefined)
+  if (status === undefined || (isLoading.value && periods.value.length === 1))
     return sourceError.value === null && <p class="empty">{t('loading …')}</p>;
   return (
     <div class={`cluster ${isDetailed.value ? 'detailed' : ''}`}>
@@ -56,6 +59,7 @@ export function ClusterView() {
 
 function WhatHappens({ status }: { status: ClusterStatus }) {
   if (scene.value !== undefined) return <ReplayNarration />;
+  if (isUnmeasured.value) return null;
   // Steps through a lecture or an election go vote by vote, so they show the events with their reasons.
   const isStepwise =
     cursor.value !== null && (isPresenting.value || findLeader(status) === undefined);

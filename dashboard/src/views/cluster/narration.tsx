@@ -6,7 +6,7 @@ import { replay } from '../../state/playback.js';
 import { findScenes } from '../../state/replay-scenes.js';
 import {
   controlsNodes,
-  isDisconnected,
+  isLoading,
   isOverEtcd,
   isPresenting,
   nodeName,
@@ -24,10 +24,11 @@ export function Headline({ status }: { status: ClusterStatus }) {
   const leader = findLeader(status);
   const mayLead = status.members.some((each) => ['silent', 'unknown'].includes(displayRole(each)));
   const { severity, summary, detail } = summariseHealth(status);
+  const absence = mayLead ? 'No leader is known' : 'There is no leader';
   return (
     <div class="headline" aria-live="polite">
       {leader === undefined ? (
-        <h2>{t(mayLead ? 'No leader is known' : 'There is no leader')}</h2>
+        <h2>{t(isLoading.value ? 'loading …' : absence)}</h2>
       ) : (
         <h2 class={termClass(leader.status?.term ?? 0)}>
           <b>{leader.name}</b> {t('is the leader')}
@@ -43,28 +44,29 @@ export function Headline({ status }: { status: ClusterStatus }) {
           {t('Details')}
         </button>
       )}
-      <p class={severity}>
-        <b>{summary}</b> {detail}
+      <p class={isLoading.value ? '' : severity}>
+        <b>{summary}</b> {isLoading.value ? t('waiting for the nodes') : detail}
       </p>
     </div>
   );
 }
 
 export function Narration({ status }: { status: ClusterStatus }) {
-  if (isDisconnected.value) return null;
   const failover = status.proxies[0]?.lastFailover;
-  const isShown = failover?.term === findLeader(status)?.status?.term;
+  const leader = findLeader(status);
+  const isShown = failover?.term === leader?.status?.term;
   // Members of etcd report no votes.
   const scenes = isShown && !isOverEtcd.value ? findScenes(timeline, status) : [];
+  const lackedMajority = scenes.some(({ step }) => step.kind === 'no-majority');
   return (
     <section class="narration" aria-label={t('What happens')}>
       <ol>
-        {narrate(status, nodeName).map(({ text, tone }, index) => (
+        {narrate(status, nodeName, lackedMajority).map(({ text, tone }, index) => (
           <li key={index} class={tone}>
             {text}
           </li>
         ))}
-        {failover === undefined && controlsNodes.value && (
+        {failover === undefined && leader !== undefined && controlsNodes.value && (
           <li class="invitation">
             {t('Switch on the traffic, and kill the leader. What will the others do?')}
           </li>

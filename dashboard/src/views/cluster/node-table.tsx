@@ -7,7 +7,6 @@ import type { MemberStatus, NodeStatus, TimerStatus } from '#proto/generated/rel
 import { NO_NODE } from '../../sources/source.js';
 import {
   frame,
-  isDisconnected,
   isOverEtcd,
   sourceKind,
   nodeName,
@@ -83,8 +82,7 @@ export function NodeTable() {
         ({ node, name, state, problem }) =>
           sourceKind.value === 'live' &&
           state !== 'down' &&
-          problem !== '' &&
-          !isDisconnected.value && (
+          problem !== '' && (
             <p key={node} class="problem">
               <b>{name}:</b> {problem}
             </p>

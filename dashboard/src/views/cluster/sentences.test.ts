@@ -11,7 +11,7 @@ const FAILOVER: Failover = {
   electionMs: 200,
   agoMs: 1_000,
 };
-const OUTAGE = { ...FAILOVER, electionMs: 100_000 };
+const SLOW = { ...FAILOVER, electionMs: 100_000 };
 
 /** The roles are those of ada, bob and cy. */
 function cluster(
@@ -28,7 +28,7 @@ function cluster(
     state: role === 'down' ? 'down' : 'up',
     status: role === 'down' ? undefined : { node: index + 1, role, term, leader },
   }));
-  const proxies = [{ lastFailover, lastHold: { requests: 1, agoMs: 1_000 }, queued: 0 }];
+  const proxies = [{ lastFailover, lastHold: { requests: 1, agoMs: 1_000 }, queued: 0, up: true, leader, routes: [] }];
   return { atMs: 200_000, members, proxies, health, links: [] } as unknown as ClusterStatus;
 }
 
@@ -93,17 +93,24 @@ test('nodes that are only silent may still run', () => {
   expect(narration({ ...status, members })).toContain('the proxy hears only 0');
 });
 
-test('the replay of an outage does not say that the held requests went on', () => {
-  const tell = (failover: Failover): string =>
-    tellStep({ kind: 'resumed', node: 2, requests: 300, failover }, String).text;
-  expect(tell(FAILOVER)).toContain('went on');
-  expect(tell(OUTAGE)).toMatch(/^Requests that could not wait so long had failed/);
+test('a slow election alone proves neither an outage nor a failed request', () => {
+  const status = cluster(['down', 'leader', 'follower'], SLOW);
+  expect(narration(status)).not.toMatch(/too few|no majority|failed/);
+  expect(narrate(status, String, true)[1]).toEqual(tellStep({ kind: 'no-majority' }, String));
 });
 
-test('after an outage, the narration tells of failed requests', () => {
-  const told = narration(cluster(['down', 'leader', 'follower'], OUTAGE));
-  expect(told).toMatch(/no majority.* failed/);
-  expect(told).not.toContain('held');
+test('two full disks are no election', () => {
+  const status = cluster(['follower', 'follower', 'pre-candidate']);
+  const members = status.members.map((each) =>
+    each.node === 3 ? each : { ...each, status: each.status && { ...each.status, failure: 'full' } },
+  );
+  expect(narration({ ...status, members })).toMatch(/^A write needs 2 of 3 nodes, but ada and bob cannot/);
+});
+
+test('the routes are told as the proxy reports them', () => {
+  const old = { ...FAILOVER, term: 1 };
+  expect(narration(cluster(['leader'], old))).toContain('writes and reads to the leader');
+  expect(narration(cluster(['leader'], old, { serves: false }))).toContain('writes do not work');
 });
 
 test('the health never counts a node that is shown as down', () => {

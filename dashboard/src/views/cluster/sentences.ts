@@ -1,12 +1,13 @@
 /**
  * Tells in a few sentences what has just happened to a cluster. It reads only one status, so it says the same for a
  * running cluster, the playground and a recording, at any moment of their history.
+ * Each sentence follows from something that was reported or counted. None is guessed from a duration.
  */
-import type { ClusterStatus, Failover } from '#proto/generated/relevo/v1/status.js';
-import type { ActionAnswer, CallStatus } from '../../sources/source.js';
+import type { ClusterStatus, Failover, MemberStatus } from '#proto/generated/relevo/v1/status.js';
+import { NO_NODE, type ActionAnswer, type CallStatus } from '../../sources/source.js';
 import { counted, language, t, type Text } from '../../texts/translations.js';
 import { formatMs } from '../formats.js';
-import { findLeader, hasMajority, isSimulated } from '../../state/consistent-view.js';
+import { findLeader, hasFailed, hasMajority, isSimulated } from '../../state/consistent-view.js';
 import { findCurrentHold, HEALTH_LAG_MS } from '../../state/elections.js';
 import type { Step } from '../../state/replay-scenes.js';
 
@@ -24,8 +25,21 @@ export interface Sentence {
   readonly tone: Severity;
 }
 
-/** An election that takes longer than this is told as an outage. */
-const OUTAGE_MS = 3_000;
+const say = (tone: Severity, text: string): Sentence => ({ tone, text });
+
+const listNames = (names: readonly string[]): string =>
+  new Intl.ListFormat(language.value).format(names);
+
+const votersOf = ({ members }: ClusterStatus): readonly MemberStatus[] =>
+  members.filter(({ status }) => status?.role !== 'learner');
+
+function sizesOf(status: ClusterStatus): { majority: number; all: number } {
+  const all = votersOf(status).length;
+  return { majority: Math.floor(all / 2) + 1, all };
+}
+
+const deniesWrites = (status: ClusterStatus): boolean =>
+  status.health?.serves === false && !hasJustElected(status);
 
 function hasJustElected(status: ClusterStatus): boolean {
   const failover = status.proxies[0]?.lastFailover;
@@ -41,15 +55,17 @@ export function summariseHealth(status: ClusterStatus): {
 } {
   const { health, members } = status;
   if (health === undefined && !isSimulated(status))
-    return { severity: 'bad', summary: t('state unknown'), detail: '' };
+    return { severity: 'bad', summary: t('state unknown'), detail: t('nothing was measured') };
   const up = members.filter(({ state }) => state === 'up').length;
-  const running = t('{up} of {all} running', { up, all: members.length });
-  if (health?.serves === false && !hasJustElected(status))
+  // A silent node may well run.
+  const isAnySilent = members.some(({ state }) => state === 'silent');
+  const running = t(isAnySilent ? '{up} of {all} answering' : '{up} of {all} running', { up, all: members.length });
+  if (deniesWrites(status))
     return { severity: 'bad', summary: running, detail: t('no writes possible') };
   // In a replay, the members can be newer than the health.
   if (health === undefined || !health.serves || health.votersCounted > up) {
     const degradedSeverity = 2 * up > members.length ? 'warning' : 'bad';
-    const detail = t('a majority is {count}', { count: Math.floor(members.length / 2) + 1 });
+    const detail = t('a majority is {count}', { count: sizesOf(status).majority });
     return {
       severity: up === members.length ? 'good' : degradedSeverity,
       summary: running,
@@ -67,84 +83,95 @@ export function summariseHealth(status: ClusterStatus): {
 const tellCause = ({ cause, from }: Failover, nameOf: (node: number) => string): string =>
   t(CAUSES[cause] ?? 'The leader {name} had a problem.', { name: nameOf(from) });
 
-/** The last failover, and then the present. */
-export function narrate(status: ClusterStatus, nameOf: (node: number) => string): Sentence[] {
-  const { members, proxies } = status;
-  const { lastFailover: failover, queued = 0 } = proxies[0] ?? {};
-  const hold = proxies[0] && findCurrentHold(proxies[0]);
-  const voters = members.filter((each) => each.status?.role !== 'learner');
-  const sizes = { majority: Math.floor(voters.length / 2) + 1, all: voters.length };
-  const up = voters.filter(({ state }) => state === 'up').length;
-  const narration: Sentence[] = [];
-  const say = (tone: Severity, text: string) => narration.push({ tone, text });
+/** The last failover, and then the present. `lackedMajority`: the frames of that failover show an outage. */
+export function narrate(
+  status: ClusterStatus,
+  nameOf: (node: number) => string,
+  lackedMajority = false,
+): Sentence[] {
   const leader = findLeader(status)?.status;
+  const obstacle = tellObstacle(status);
+  if (obstacle !== null || leader === undefined) {
+    const election = t('A node needs {majority} of {all} votes to become the leader.', sizesOf(status));
+    return [obstacle ?? say('warning', election), ...tellQueue(status)];
+  }
 
-  if (up < sizes.majority || leader === undefined) {
-    const mayRun = voters.filter(({ state }) => state !== 'down' && state !== 'paused').length;
-    const counts = { ...sizes, up, missing: sizes.majority - up };
-    if (mayRun < sizes.majority)
-      say(
-        'bad',
-        t(
-          'A leader needs {majority} of {all} nodes. Bring {missing} back to end the outage.',
-          counts,
-        ),
-      );
-    else if (up < sizes.majority)
-      say(
-        'bad',
-        t(
-          'A leader needs {majority} of {all} nodes, but the proxy hears only {up}. Check the others, and their links.',
-          counts,
-        ),
-      );
-    else if (!hasMajority(status))
-      say(
-        'bad',
-        t('No node can reach {majority} of {all} nodes. Restore a link to end the outage.', sizes),
-      );
-    else say('warning', t('A node needs {majority} of {all} votes to become the leader.', sizes));
-    say('', t('The proxy holds requests for a while: {count} waiting.', { count: queued }));
-    return narration;
-  }
   // The proxy and the nodes report an election at different moments. The narration follows the leader that is shown.
-  if (failover === undefined || failover.term < leader.term) {
-    say('', t('The proxy sends writes to the leader, and reads to the followers.'));
-  } else if (failover.term > leader.term) {
-    say('bad', tellCause(failover, nameOf));
-  } else {
-    const { from, to, term, cause, detectionMs, electionMs } = failover;
-    say('bad', tellCause(failover, nameOf));
-    const time = formatMs(detectionMs + electionMs);
-    say(
-      'good',
-      t('{time} later, a majority had elected {name} for term {term}.', {
-        time,
-        name: nameOf(to),
-        term,
-      }),
-    );
-    if (electionMs > OUTAGE_MS) {
-      say('bad', t('Until then, there was no majority. Requests that could not wait failed.'));
-    } else if (hold !== undefined) {
-      const requests = counted(hold.requests, 'requests');
-      say('warning', t('Meanwhile, the proxy held {requests} for the new leader.', { requests }));
-    }
-    const old = members.find(({ node, state }) => node === from && state === 'up');
-    if (cause !== 'handover' && from !== leader.node && old?.status?.leader === leader.node)
-      say('good', t('{name} is back, as a follower.', { name: old.name }));
+  const failover = status.proxies[0]?.lastFailover;
+  const isNews = failover !== undefined && failover.term >= leader.term;
+  return [
+    ...(isNews ? [say('bad', tellCause(failover, nameOf))] : tellRoutes(status, leader.node, nameOf)),
+    ...(failover?.term === leader.term ? tellElection(status, failover, nameOf, lackedMajority) : []),
+    say('', t('t{term} means term {term}. Each election begins a new term.', { term: leader.term })),
+    say('', t('A write is safe when {majority} of {all} nodes have it in their logs.', sizesOf(status))),
+  ];
+}
+
+/** Why no write can succeed, or null if at most an election is missing. */
+function tellObstacle(status: ClusterStatus): Sentence | null {
+  const voters = votersOf(status);
+  const up = voters.filter(({ state }) => state === 'up');
+  const sizes = sizesOf(status);
+  const stuck = up.filter(hasFailed);
+  const mayRun = voters.filter(({ state }) => state !== 'down' && state !== 'paused').length;
+  const names = listNames(stuck.map(({ name }) => name));
+  const values = { ...sizes, names, up: up.length, missing: sizes.majority - up.length };
+  const tell = (text: Text): Sentence => say('bad', t(text, values));
+
+  if (mayRun < sizes.majority)
+    return tell('A leader needs {majority} of {all} nodes. Bring {missing} back to end the outage.');
+  if (up.length < sizes.majority)
+    return tell('A leader needs {majority} of {all} nodes, but the proxy hears only {up}. Check the others, and their links.');
+  if (up.length - stuck.length < sizes.majority)
+    return tell('A write needs {majority} of {all} nodes, but {names} cannot write. Check the disks.');
+  if (findLeader(status) !== undefined)
+    return deniesWrites(status) ? tell('There is a leader, but the proxy finds that writes do not work.') : null;
+  return hasMajority(status) ? null : tell('No node can reach {majority} of {all} nodes. Restore a link to end the outage.');
+}
+
+function tellQueue({ proxies: [proxy] }: ClusterStatus): Sentence[] {
+  if (proxy?.up !== true) return [];
+  return [say('', t('The proxy holds requests for a while: {count} waiting.', { count: proxy.queued }))];
+}
+
+function tellRoutes(status: ClusterStatus, leader: number, nameOf: (node: number) => string): Sentence[] {
+  const { leader: writer = NO_NODE, routes = [] } = status.proxies[0] ?? {};
+  if (writer === NO_NODE) return tellQueue(status);
+  if (writer !== leader)
+    return [say('warning', t('The proxy sends writes to {name}, not to the leader.', { name: nameOf(writer) }))];
+  const followersRead = routes.some(({ node, getsReads }) => getsReads && node !== leader);
+  const text = followersRead
+    ? 'The proxy sends writes to the leader, and reads to the followers.'
+    : 'The proxy sends writes and reads to the leader.';
+  return [say('', t(text))];
+}
+
+function tellElection(
+  { members, proxies: [proxy] }: ClusterStatus,
+  { from, to, term, cause, detectionMs, electionMs }: Failover,
+  nameOf: (node: number) => string,
+  lackedMajority: boolean,
+): Sentence[] {
+  const told = lackedMajority ? [tellStep({ kind: 'no-majority' }, nameOf)] : [];
+  const values = { time: formatMs(detectionMs + electionMs), name: nameOf(to), term };
+  told.push(say('good', t('{time} later, a majority had elected {name} for term {term}.', values)));
+
+  const hold = proxy && findCurrentHold(proxy);
+  if (hold !== undefined) {
+    const requests = counted(hold.requests, 'requests');
+    told.push(say('warning', t('Meanwhile, the proxy held {requests} for the new leader.', { requests })));
   }
-  say('', t('t{term} means term {term}. Each election begins a new term.', { term: leader.term }));
-  say('', t('A write is safe when {majority} of {all} nodes have it in their logs.', sizes));
-  return narration;
+  const old = members.find((each) => each.node === from && each.state === 'up' && !hasFailed(each));
+  if (cause !== 'handover' && from !== to && old?.status?.leader === to)
+    told.push(say('good', t('{name} is back, as a follower.', { name: old.name })));
+  return told;
 }
 
 /** The sentence for one scene of a replay. */
 export function tellStep(step: Step, nameOf: (node: number) => string): Sentence {
-  const say = (tone: Severity, text: string) => ({ tone, text });
   const name = 'node' in step ? nameOf(step.node) : '';
   const term = 'term' in step ? step.term : 0;
-  const names = new Intl.ListFormat(language.value).format(
+  const names = listNames(
     'candidates' in step ? step.candidates.map(nameOf) : [],
   );
   const requests = counted('requests' in step ? step.requests : 0, 'requests');
@@ -171,13 +198,8 @@ export function tellStep(step: Step, nameOf: (node: number) => string): Sentence
     case 'won':
       return say('good', t('A majority voted for {name}, and it became the leader.', { name }));
     case 'resumed':
-      if (step.failover.electionMs > OUTAGE_MS)
-        return say(
-          'warning',
-          t('Requests that could not wait so long had failed. Writes now go to {name}.', { name }),
-        );
       return step.requests > 0
-        ? say('good', t('The held requests went on. Writes now go to {name}.', { name }))
+        ? say('good', t('The requests that still waited went on. Writes now go to {name}.', { name }))
         : say('good', t('Writes now go to {name}.', { name }));
   }
 }
@@ -188,11 +210,11 @@ export function tellAnswer(action: CallStatus['action'], answer: ActionAnswer): 
   if (!ok) return { tone: 'bad', text: reason };
   const { type, key } = action;
   const by = t(type === 'get' ? '{node} answered.' : 'The leader {node} answered.', { node });
-  const say = (tone: Severity, result: string) => ({ tone, text: `${result} ${by}` });
+  const tell = (tone: Severity, result: string) => say(tone, `${result} ${by}`);
   if ((value === null && type === 'get') || (succeeded === false && type === 'delete'))
-    return say('', t('There is no key {key}.', { key }));
-  if (succeeded === false) return say('warning', t('Not saved: {key} has another value.', { key }));
-  if (action.type === 'get') return say('good', `${key} = ${value ?? ''}.`);
-  if (action.type === 'delete') return say('good', t('Deleted {key}.', { key }));
-  return say('good', t('Saved {key} = {value}.', { key, value: action.value }));
+    return tell('', t('There is no key {key}.', { key }));
+  if (succeeded === false) return tell('warning', t('Not saved: {key} has another value.', { key }));
+  if (action.type === 'get') return tell('good', `${key} = ${value ?? ''}.`);
+  if (action.type === 'delete') return tell('good', t('Deleted {key}.', { key }));
+  return tell('good', t('Saved {key} = {value}.', { key, value: action.value }));
 }

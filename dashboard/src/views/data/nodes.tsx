@@ -120,7 +120,7 @@ async function readReplicas(prefix: string, from: Bytes): Promise<Comparison> {
   const members = frames.peek().at(-1)?.status.members ?? [];
   const replicas = await Promise.all(
     listNodes().map(async ([node]) =>
-      members.some((each) => each.node === node && each.state === 'up')
+      members.some((each) => each.node === node && ['up', 'unknown'].includes(each.state))
         ? ((await source.value?.keys(node, prefix, from).catch(() => null)) ?? null)
         : null,
     ),

@@ -4,7 +4,8 @@
  */
 import { useMemo, useState } from 'preact/hooks';
 import type { Frame } from '../../sources/source.js';
-import { cursor, frames, isDisconnected, isOverEtcd } from '../../state/store.js';
+import { cursor, frames, isOverEtcd, isUnmeasured } from '../../state/store.js';
+import { isUnknown } from '../../state/unknown-status.js';
 import { counted, formatNumber, t } from '../../texts/translations.js';
 import { formatTime } from '../formats.js';
 import { Chart } from './chart.js';
@@ -24,7 +25,7 @@ export function Metrics() {
       series: computeSeries(samples),
       times: samples.slice(1).map(({ status }) => status.atMs),
     };
-  }, [toPeriod(endMs)]);
+  }, [toPeriod(endMs), isUnmeasured.value]);
   const available = series.filter(({ name }) => !(isOverEtcd.value && NOT_IN_ETCD.has(name)));
   return (
     <div class="metrics">
@@ -37,11 +38,11 @@ export function Metrics() {
 
 const toPeriod = (ms: number): number => Math.floor(ms / SAMPLE_PERIOD_MS);
 
-/** The first frame of each period, so that a point keeps its value while the chart moves. */
+/** The first frame of each period, so that a point keeps its value while the chart moves, and each gap. */
 function sampleFrames(endMs: number): readonly Frame[] {
   return frames.value
     .filter(
-      ({ status }, i, all) => toPeriod(status.atMs) !== toPeriod(all[i - 1]?.status.atMs ?? -1),
+      ({ status }, i, all) => isUnknown(status) || toPeriod(status.atMs) !== toPeriod(all[i - 1]?.status.atMs ?? -1),
     )
     .filter(({ status }) => status.atMs <= endMs && status.atMs >= endMs - WINDOW_MS);
 }
@@ -61,9 +62,7 @@ function ChartCard({
 }) {
   const [hovered, setHovered] = useState<number | null>(null);
   const i = hovered ?? values.length - 1;
-  // While the proxy is silent, the last value is not the present one.
-  const isOld = hovered === null && cursor.value === null && isDisconnected.value;
-  const caption = formatValue(isOld ? null : (values[i] ?? null), unit);
+  const caption = formatValue(values[i] ?? null, unit);
   return (
     <figure class="card">
       <figcaption>

@@ -5,6 +5,7 @@
 import type { CountersStatus } from '#proto/generated/relevo/v1/status.js';
 import type { Frame } from '../../sources/source.js';
 import { currentReports, isSimulated } from '../../state/consistent-view.js';
+import { isUnknown } from '../../state/unknown-status.js';
 import type { Text } from '../../texts/translations.js';
 import type { Unit } from '../../texts/units.js';
 
@@ -118,6 +119,7 @@ function whileRecent(measure: (frame: Frame, before: Frame) => Value) {
     const { atMs } = frame.status;
     const value = measure(frame, before);
     if (value !== null) last = { value, atMs };
+    else if (isUnknown(frame.status)) last = { value: 0, atMs: -Infinity };
     return atMs - last.atMs <= RECENT_MS ? last.value : null;
   };
 }

@@ -17,6 +17,7 @@ import {
   isDetailed,
   isDisconnected,
   isOverEtcd,
+  isUnmeasured,
   lesson,
   sourceKind,
   names,
@@ -169,7 +170,7 @@ export function DisconnectedWarning() {
 /** Warns of an unhealthy running cluster, unless the headline of the Cluster view already shows its health. */
 function HealthWarning() {
   const status = frame.value?.status;
-  if (sourceKind.value !== 'live' || status === undefined || isDisconnected.value) return null;
+  if (sourceKind.value !== 'live' || status === undefined || isUnmeasured.value) return null;
   const { severity, summary, detail } = summariseHealth(status);
   if (severity === 'good' || view.value === 'cluster') return null;
   return (
@@ -182,12 +183,7 @@ function HealthWarning() {
 /** The indicator in the header that shows whether Raft's safety properties hold. It is hidden until the first check. */
 export function SafetyLight() {
   const status = frame.value?.status;
-  if (
-    (isDisconnected.value && cursor.value === null) ||
-    status === undefined ||
-    status.examined === 0
-  )
-    return null;
+  if (status === undefined || status.examined === 0) return null;
   const isBroken = status.broken !== undefined || status.health?.statesDiffer === true;
   // A mutant can do harm that these properties do not cover, such as a stale read.
   if (!isBroken && lesson.value?.ruleOff === true) return null;

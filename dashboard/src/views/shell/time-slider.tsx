@@ -50,19 +50,21 @@ export function TimeSlider() {
       <PlaybackButtons />
       <div class="track">
         <svg viewBox="0 0 100 10" preserveAspectRatio="none" aria-hidden="true">
-          {periods.value.map(({ fromMs, term, leader }, index) => {
+          {periods.value.map(({ fromMs, term, leader, isUnknown }, index) => {
             const start = toPercent(fromMs);
             const end = toPercent(periods.value[index + 1]?.fromMs ?? to);
+            const look = leader === NO_NODE ? 'no-leader' : termClass(term);
+            const who = leader === NO_NODE ? t('no leader') : nodeName(leader);
             return (
               <rect
                 key={index}
-                class={leader === NO_NODE ? 'no-leader' : termClass(term)}
+                class={isUnknown ? 'gap' : look}
                 x={start}
                 width={Math.max(PERIOD_WIDTH_MIN, end - start)}
                 y={0}
                 height={10}
               >
-                <title>{`${t('term {term}', { term })}: ${leader === NO_NODE ? t('no leader') : nodeName(leader)}`}</title>
+                <title>{isUnknown ? t('state unknown') : `${t('term {term}', { term })}: ${who}`}</title>
               </rect>
             );
           })}

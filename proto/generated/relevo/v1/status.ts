@@ -268,7 +268,7 @@ export interface ClusterHealth {
 export interface MemberStatus {
   node: number;
   name: string;
-  /** up, down, paused or silent (no messages from the node, and no supervisor that knows its process). */
+  /** up, down, paused, silent (no messages, and no supervisor knows the process) or unknown (not measured). */
   state: string;
   /** The last known status, or absent if there was none yet. */
   status?: NodeStatus | undefined;

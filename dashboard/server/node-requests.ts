@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { status as grpcStatus } from '@grpc/grpc-js';
 import { phrase } from '#core/events/phrase.js';
-import { allowedPath, readBeginning } from '#runtime/rpc/admin/data-files.js';
+import { allowedPath } from '#runtime/rpc/admin/data-files.js';
 import type { DashboardOptions } from '#services/proxy/process/dashboard.js';
 import {
   describeAction,
@@ -13,6 +13,7 @@ import {
   type LiveAction,
 } from './actions.js';
 import { ClusterClient } from './cluster-client.js';
+import { parsePlace, readPart } from './file-parts.js';
 import { readBody, sendJson, sendText } from './http.js';
 import { IdempotencyCache } from './idempotency-cache.js';
 import type { DashboardLogin } from './login.js';
@@ -97,20 +98,22 @@ export class NodeRequests {
     return this.#createClient(request).readReplicaKeys(via, query.get('prefix') ?? '', from);
   }
 
-  /** Reads the beginning of a node's file, or lists its files if `path` is empty. */
-  async readFiles(request: IncomingMessage, node: number, path: string) {
+  /** Reads a part of a node's file, or lists its files if `path` is empty. */
+  async readFiles(request: IncomingMessage, node: number, path: string, query: URLSearchParams) {
+    const place = parsePlace(query);
     const { supervisor } = this.#options;
     const state = supervisor?.processState(node) ?? null;
     if (supervisor !== null && (state === 'down' || state === 'paused')) {
       // The supervisor (`npm start`) reads the files of a stopped node, but checks no rights itself.
-      if (this.#login.knowsAuthState) return supervisor.files(node, path);
-      throw new Error('no node has answered since this proxy started, so your rights are unknown');
+      if (!this.#login.knowsAuthState)
+        throw new Error('no node has answered since this proxy started, so your rights are unknown');
+      if (path === '') return supervisor.listFiles(node);
+      return readPart((offset, length) => supervisor.readFile(node, path, offset, length), place);
     }
 
     return this.#createClient(request).withObserver(node, async (observer) => {
       if (path === '') return observer.listFiles();
-      // With `bytesMax` 0, the node chooses the size of each chunk.
-      return readBeginning((offset) => observer.readFile({ path, offset, bytesMax: 0 })).catch(
+      return readPart((offset, bytesMax) => observer.readFile({ path, offset, bytesMax }), place).catch(
         (error: unknown) => {
           // This is no failure: a running node deletes old files with each snapshot, also just
           // after it has listed them.

@@ -7,7 +7,8 @@
  *   GET  /api/state?after=CURSOR the state of the cluster, and what has happened since an earlier answer
  *   GET  /api/past               earlier states, recorded while a dashboard was open
  *   GET  /api/keys?prefix=&node= a page of one node's keys, without values; `from=` is its first key in base64
- *   GET  /api/files/NODE[/PATH]  the files of a node's data directory, or one of them (null if it is gone)
+ *   GET  /api/files/NODE[/PATH]  the files of a node's data directory, or a part of one (null if it is gone): the
+ *                                lines after the offset `from=`, or before the offset `before=`
  *   POST /api/action             carries out an action, given as JSON
  *   POST /api/traffic/ROUND      sends one round of the steady traffic, and counts its answers
  *   POST /api/v3/…               a part of etcd's JSON gateway, with the rights of the viewer
@@ -129,8 +130,8 @@ export class DashboardServer implements Dashboard {
       files: {
         access: 'read',
         callsNodes: true,
-        answer: ({ request, response }, node, path) =>
-          sendResult(response, this.#nodeRequests.readFiles(request, Number(node), path.join('/'))),
+        answer: ({ request, response, url }, node, path) =>
+          sendResult(response, this.#nodeRequests.readFiles(request, Number(node), path.join('/'), url.searchParams)),
       },
       action: {
         access: 'write',

@@ -5,13 +5,14 @@
  */
 import { request } from 'node:http';
 import { COMMAND_NAMES } from '#runtime/text/command-names.js';
+import type { Piece } from './file-parts.js';
 
 const POLL_INTERVAL_MS = 250;
 const PROXY_ID = 0;
 /** An action may wait for a process to end. */
 const ACTION_TIMEOUT_MS = 15_000;
 const READ_TIMEOUT_MS = 5_000;
-/** The limit of an answer, in characters. The longest answer is the beginning of a file, encoded as JSON. */
+/** The limit of an answer, in characters. The longest answer is a piece of a file, encoded as JSON. */
 const ANSWER_LENGTH_MAX = 4 * 1024 * 1024;
 const UNREACHABLE = `cannot reach the program that started the processes (${COMMAND_NAMES.start})`;
 const SUSPENDED = 'If you have suspended it with Ctrl+Z, type fg in its terminal';
@@ -69,9 +70,19 @@ export class Supervisor {
     return status === 200 ? null : text;
   }
 
-  /** Reads the beginning of a stopped node's file, or lists its files if `path` is empty. */
-  async files(node: number, path: string): Promise<unknown> {
-    const { status, text } = await this.#request('GET', `/files/${node}/${path}`);
+  listFiles(node: number): Promise<unknown> {
+    return this.#get(`/files/${node}/`);
+  }
+
+  /** Reads a piece of a stopped node's file. */
+  async readFile(node: number, path: string, offset: number, length: number): Promise<Piece> {
+    const answer = await this.#get(`/files/${node}/${path}?offset=${offset}&length=${length}`);
+    const { data, bytes } = answer as { data: string; bytes: number };
+    return { data: Buffer.from(data, 'base64'), bytes };
+  }
+
+  async #get(path: string): Promise<unknown> {
+    const { status, text } = await this.#request('GET', path);
     if (status !== 200) throw new Error(text);
     return JSON.parse(text);
   }

@@ -395,7 +395,7 @@ needsChromium('the dashboard', () => {
       const list = `**/api/files/${String(nodes.find(({ name }) => name === leader)?.id)}`;
       await watched.page.route(list, (route) => route.fulfill({ json: { files } }), { times: 1 });
       await Promise.all([
-        watched.page.waitForResponse(`${list}/snapshots/*01.jsonl`),
+        watched.page.waitForResponse(`${list}/snapshots/*01.jsonl?*`),
         watched.press('copy into playground'),
       ]);
       await watched.page.getByRole('heading', { name: 'playground' }).waitFor();

@@ -3,14 +3,14 @@
  * open. `GET /processes` returns their states. `POST /act` with `{"type":"kill","node":6787}` acts on one process, and
  * with `{"type":"add-node","node":0}` starts one more node.
  * `GET /files/6787/` lists the data files of a node that can't answer itself,
- * and `GET /files/6787/NAME` returns one file.
+ * and `GET /files/6787/NAME?offset=0&length=99` returns a piece of one, in base64.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { readBeginning, listDataFiles, readDataFile } from '#runtime/rpc/admin/data-files.js';
+import { listDataFiles, readDataFile } from '#runtime/rpc/admin/data-files.js';
 import { guardedHttp } from '#runtime/telemetry/http-boundary.js';
 import { hasCode } from '#library/index.js';
 import type { Cluster, ClusterNode } from './cluster.js';
@@ -72,9 +72,10 @@ async function handleRequest(
     send(response, 200, JSON.stringify(listProcesses(cluster)));
     return;
   }
-  const [, node, path] = /^\/files\/(\d+)\/(.*)$/.exec(request.url ?? '') ?? [];
+  const [, node, path, query] = /^\/files\/(\d+)\/([^?]*)(.*)$/.exec(request.url ?? '') ?? [];
   if (request.method === 'GET' && node !== undefined && path !== undefined) {
-    send(response, 200, JSON.stringify(await readFiles(cluster.node(node), path)));
+    const answer = await readFiles(cluster.node(node), path, new URLSearchParams(query));
+    send(response, 200, JSON.stringify(answer));
     return;
   }
   if (request.method !== 'POST' || request.url !== '/act') {
@@ -93,13 +94,12 @@ async function handleRequest(
   send(response, 200, '');
 }
 
-async function readFiles({ dataDirectory }: ClusterNode, path: string) {
+async function readFiles({ dataDirectory }: ClusterNode, path: string, query: URLSearchParams) {
   if (path === '') return { files: await listDataFiles(dataDirectory) };
-  return readBeginning(async (offset) => {
-    const chunk = await readDataFile(dataDirectory, path, offset, 0);
-    if (chunk === null) throw new Error('the file does not exist');
-    return chunk;
-  });
+  const [offset, length] = [Number(query.get('offset')), Number(query.get('length'))];
+  const piece = await readDataFile(dataDirectory, path, offset, length);
+  if (piece === null) throw new Error('the file does not exist');
+  return { data: Buffer.from(piece.data).toString('base64'), bytes: piece.bytes };
 }
 
 function listProcesses({ nodes, proxies }: Cluster) {

@@ -1,5 +1,4 @@
 /** The `Source` for a running cluster. It uses the HTTP API of the proxy (dashboard/server/server.ts). */
-import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
 import type { Action } from '#simulator/playground/index.js';
 import type { Bytes } from '../data/bytes.js';
 import { Etcd } from '../data/etcd.js';
@@ -8,7 +7,8 @@ import { Refusal, type ProxyApi } from './proxy-api.js';
 import type {
   ActionAnswer,
   DataFile,
-  ForkedNode,
+  FilePart,
+  Place,
   ReplicaKeys,
   Source,
   SourceEvents,
@@ -32,8 +32,6 @@ interface About {
   readonly overEtcd?: true;
 }
 
-const FORK_FILES_MAX = 40;
-const FORK_ATTEMPTS_MAX = 5;
 const NODE_TIMEOUT_MS = 2_000;
 
 export class LiveSource implements Source {
@@ -95,49 +93,14 @@ export class LiveSource implements Source {
     return (await this.api.json<{ files: readonly DataFile[] }>(`files/${node}`)).files;
   }
 
-  async readFile(node: number, path: string): Promise<string> {
-    const file = await this.api.json<{ text: string } | null>(`files/${node}/${path}`);
-    if (file === null) throw new Error(t('a newer snapshot has replaced {path}', { path }));
-    return file.text;
-  }
-
-  /** Reads the files of all nodes for a fork: a simulated cluster that continues from the real one's state. */
-  async readNodesForFork(status: ClusterStatus): Promise<readonly ForkedNode[]> {
-    return Promise.all(
-      status.members.map(async ({ node, name, status: nodeStatus, state }): Promise<ForkedNode> => {
-        const wasLeader = nodeStatus?.role === 'leader' && state === 'up';
-        if (state === 'up') {
-          const files = await this.#readDataFiles(node);
-          return { node, name, files, wasLeader: wasLeader && files.length > 0 };
-        }
-        // Only `npm start` can read the files of a node that does not run. Elsewhere the fork gets no files for it.
-        const files = state === 'silent' ? [] : await this.#readDataFiles(node).catch(() => []);
-        return { node, name, files, down: true };
-      }),
-    );
-  }
-
-  /** Retries after any error, because a snapshot may have just replaced some of the listed files. */
-  async #readDataFiles(node: number): Promise<ForkedNode['files']> {
-    for (let attempt = 1; ; attempt += 1) {
-      try {
-        const needed = (await this.files(node))
-          .filter(isNeededForRecovery)
-          .slice(0, FORK_FILES_MAX);
-        return await Promise.all(
-          needed.map(async ({ path }) => ({ path, text: await this.readFile(node, path) })),
-        );
-      } catch (error) {
-        if (attempt === FORK_ATTEMPTS_MAX) throw error;
-      }
-    }
+  async readFile(node: number, path: string, place: Place): Promise<FilePart> {
+    const query = 'from' in place ? `from=${place.from}` : `before=${place.before}`;
+    const part = await this.api.json<FilePart | null>(`files/${node}/${path}?${query}`);
+    if (part === null) throw new Error(t('a newer snapshot has replaced {path}', { path }));
+    return part;
   }
 
   close(): void {
     this.#poller?.close();
   }
-}
-
-function isNeededForRecovery({ path }: DataFile): boolean {
-  return /^(identity\.json|vote\.json|log\/[^/]+|snapshots\/\d+\.jsonl)$/.test(path);
 }

@@ -11,7 +11,7 @@ import { translate } from '../texts/translations.js';
 import type { FromWorker, LessonStep, ToWorker, WorkerRequest } from './messages.js';
 import type {
   ActionAnswer,
-  DataFile,
+  DataFile, FilePart,
   Playable,
   ReplicaKeys,
   Script,
@@ -107,8 +107,11 @@ export class PlaygroundSource implements Playable {
     return this.#request({ type: 'files', node });
   }
 
-  readFile(node: number, path: string): Promise<string> {
-    return this.#request({ type: 'read-file', node, path });
+  /** The simulated disk is in memory anyway, so a file is one part. */
+  async readFile(node: number, path: string): Promise<FilePart> {
+    const text: string = await this.#request({ type: 'read-file', node, path });
+    const bytes = new Blob([text]).size;
+    return { text, start: 0, end: bytes, bytes };
   }
 
   close(): void {

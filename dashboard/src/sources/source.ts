@@ -51,6 +51,17 @@ export interface DataFile {
   readonly bytes: number;
 }
 
+/** The lines that begin at or after an offset in bytes, or those that end at or before it. */
+export type Place = { readonly from: number } | { readonly before: number };
+
+/** Whole lines of a file, from the offset `start` to before `end`. The file has `bytes` (server/file-parts.ts). */
+export interface FilePart {
+  readonly text: string;
+  readonly start: number;
+  readonly end: number;
+  readonly bytes: number;
+}
+
 /** What a source reports. A line is one event in the cluster, and a call is a user's request in the playground. */
 export interface SourceEvents {
   /** Each frame is newer than all before, except after `restarted`. */
@@ -86,7 +97,7 @@ export interface Source {
   /** Lists the keys from `from` on. If that is empty, it begins with the first key that has the prefix. */
   keys(node: number, prefix: string, from: Bytes): Promise<ReplicaKeys>;
   files(node: number): Promise<readonly DataFile[]>;
-  readFile(node: number, path: string): Promise<string>;
+  readFile(node: number, path: string, place: Place): Promise<FilePart>;
   close(): void;
 }
 

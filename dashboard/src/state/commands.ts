@@ -5,6 +5,7 @@
 import { batch } from '@preact/signals';
 import type { SimulatedConditions } from '#proto/generated/relevo/v1/status.js';
 import type { Action } from '#simulator/playground/index.js';
+import { readNodesForFork } from '../sources/fork-files.js';
 import { LiveSource } from '../sources/live-source.js';
 import { errorMessage } from '../sources/messages.js';
 import { PlaygroundSource, type PlaygroundOrigin } from '../sources/playground-source.js';
@@ -42,6 +43,7 @@ import {
   timelineVersion,
   view,
 } from './store.js';
+import { isUnknown } from './unknown-status.js';
 
 const events: SourceEvents = {
   frame(next) {
@@ -219,20 +221,26 @@ export function exportRecording(): string {
 /** Continues in the playground from the current state of the running cluster. */
 export async function forkLive(): Promise<void> {
   const live = source.value;
-  const current = frame.value;
-  if (!(live instanceof LiveSource) || current === null || isOverEtcd.value) return;
+  const status = timeline.frames.at(-1)?.status;
+  if (!(live instanceof LiveSource) || status === undefined || isOverEtcd.value) return;
   if (lacksToken.value) {
     view.value = 'data';
     return;
   }
-  showToast(t('reading the files of every node …'));
-  const files = await live.readNodesForFork(current.status).catch((error: unknown) => {
-    showToast(`cannot read the files: ${errorMessage(error)}`);
+  const refuseCopy = (reason: string): null => {
+    showToast(t('Nothing was copied: {reason}', { reason }));
     return null;
-  });
+  };
+  showToast(t('reading the files of every node …'));
+  const files = isUnknown(status)
+    ? refuseCopy(t('state unknown'))
+    : await readNodesForFork(live, status).catch((error: unknown) => refuseCopy(errorMessage(error)));
   if (files === null) return;
+
   openPlayground({ start: { ...STANDARD_START, nodes: files.length, files } });
-  showToast(t('this is now the playground; your actions do not affect the real cluster'));
+  const names = files.flatMap((each) => (each.files.length === 0 ? each.name : [])).join(', ');
+  const done = t('this is now the playground; your actions do not affect the real cluster');
+  showToast(names === '' ? done : `${done}. ${t('No answer, and so an empty disk: {names}', { names })}`);
 }
 
 /** Applies an action at the selected time. In the playground's past, this discards everything later. */

@@ -358,4 +358,13 @@ export const DATA_TEXTS = {
     'Después reinicie el proxy, recargue esta página y escriba el código.',
     'Puis redémarrez le proxy, rechargez cette page et saisissez le jeton.',
   ],
+  "beginning": ["principio", "début"],
+  "end": ["final", "fin"],
+  "place in the file": ["posición en el archivo", "position dans le fichier"],
+  "the whole file": ["el archivo entero", "le fichier entier"],
+  "bytes {first} to {end} of {bytes}": ["bytes {first} a {end} de {bytes}", "octets {first} à {end} sur {bytes}"],
+  "the files of {name} have more than {size} MiB": ["los archivos de {name} ocupan más de {size} MiB", "les fichiers de {name} dépassent {size} Mio"],
+  "{path} has changed while it was read": ["{path} ha cambiado durante la lectura", "{path} a changé pendant la lecture"],
+  "Nothing was copied: {reason}": ["No se copió nada: {reason}", "Rien n’a été copié : {reason}"],
+  "No answer, and so an empty disk: {names}": ["Sin respuesta, y por tanto con el disco vacío: {names}", "Sans réponse, donc avec un disque vide : {names}"],
 } as const;

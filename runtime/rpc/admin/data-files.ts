@@ -46,33 +46,6 @@ export async function listDataFiles(directory: string): Promise<DataFile[]> {
   return files;
 }
 
-/** How much of a file the dashboard shows. */
-const BEGINNING_BYTES_MAX = 1024 * 1024;
-
-export interface FileBeginning {
-  readonly text: string;
-  /** The size of the whole file. */
-  readonly bytes: number;
-}
-
-/** Reads the beginning of a file in pieces. `read` returns the piece at an offset in bytes. */
-export async function readBeginning(
-  read: (offset: number) => Promise<ReadFileResponse>,
-): Promise<FileBeginning> {
-  const pieces: Uint8Array[] = [];
-  let offset = 0;
-  // The size of the file is unknown until the first response.
-  let bytes = Infinity;
-  while (offset < Math.min(bytes, BEGINNING_BYTES_MAX)) {
-    const piece = await read(offset);
-    ({ bytes } = piece);
-    if (piece.data.length === 0) break;
-    pieces.push(piece.data);
-    offset += piece.data.length;
-  }
-  return { text: Buffer.concat(pieces).toString('utf8'), bytes };
-}
-
 /**
  * Reads up to `length` bytes, or the largest piece if `length` is 0. Returns null if there is no such file, or if it is
  * a symbolic link. Password hashes are replaced by asterisks.

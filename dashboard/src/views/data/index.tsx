@@ -17,9 +17,10 @@ import { cursor, isOverEtcd, lacksToken, seesCluster, source } from '../../state
 import { NEW_KEY, unsavedEdits } from '../../state/unsaved-edits.js';
 import { t } from '../../texts/translations.js';
 import { Changes } from './changes.js';
+import { Files } from './files.js';
 import { Keys } from './keys.js';
 import { Alarms, Leases, Members, Users } from './lists.js';
-import { Files, Replicas } from './nodes.js';
+import { Replicas } from './nodes.js';
 import { TokenTab } from './token.js';
 
 export function DataView() {

@@ -1,30 +1,19 @@
-/**
- * The two tabs of the data browser that look at single nodes, which etcd's API cannot do. Replicas compares the
- * revision of each key on all nodes, and Files shows the text files of a data directory.
- */
+/** The tab Replicas of the data browser. It compares the revision of each key on all nodes, which etcd's API cannot. */
 import { computed } from '@preact/signals';
-import { useEffect, useMemo, useState } from 'preact/hooks';
-import { escapeInvisible, formatShortKey, type Bytes } from '../../data/bytes.js';
+import { useEffect, useState } from 'preact/hooks';
+import { formatShortKey, type Bytes } from '../../data/bytes.js';
 import { compareReplicas, type Comparison } from '../../data/replicas.js';
-import { splitLines } from '../../data/value-format.js';
-import { NO_NODE } from '../../sources/source.js';
-import { hidesLiveValues, live, showKey } from '../../state/data.js';
+import { showKey } from '../../state/data.js';
 import { useReading } from '../../state/reading.js';
 import { frames, isDisconnected, names, source } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
-import { formatBytes, formatKeyCount } from '../formats.js';
+import { formatKeyCount } from '../formats.js';
 import { Icon } from '../widgets/icon.js';
-import { LongList } from '../widgets/long-list.js';
-import { ValuesSwitch } from './key-row.js';
-import { LoginGate } from './login.js';
 import { Shown } from './shown.js';
-import { LINE_HEIGHT } from './value.js';
-
-const FILES_REFRESH_MS = 2_000;
 
 /** The ids and names as JSON. A string is compared by value, so the tabs are not drawn again with each frame. */
 const nodesJson = computed(() => JSON.stringify([...names.value]));
-const listNodes = () => JSON.parse(nodesJson.value) as readonly (readonly [number, string])[];
+export const listNodes = () => JSON.parse(nodesJson.value) as readonly (readonly [number, string])[];
 
 interface Page {
   readonly from: Bytes;
@@ -182,77 +171,5 @@ function ReplicaTable({
         </table>
       </div>
     </>
-  );
-}
-
-export function Files() {
-  const nodes = listNodes();
-  const [[chosenNode, chosenPath], choose] = useState<readonly [number, string]>([NO_NODE, '']);
-  const node = chosenNode || (nodes[0]?.[0] ?? NO_NODE);
-  const listing = useReading({ subject: [node], everyMs: FILES_REFRESH_MS }, async () =>
-    node === NO_NODE ? [] : ((await source.value?.files(node)) ?? []),
-  );
-  const files = listing.value ?? [];
-  // The default is keys.txt. Simulated nodes have none, so fall back to the newest log file.
-  const file =
-    files.find(({ path }) => path === chosenPath) ??
-    files.find(({ path }) => path === 'keys.txt') ??
-    files.findLast(({ path }) => path.startsWith('log/'));
-  return (
-    <LoginGate error={listing.error}>
-      <section class="card" aria-label={t('Files')}>
-        <div class="toolbar">
-          <select
-            aria-label={t('node')}
-            value={node}
-            onChange={(event) => choose([Number(event.currentTarget.value), chosenPath])}
-          >
-            {nodes.map(([id, name]) => (
-              <option key={id} value={id}>
-                {name}
-              </option>
-            ))}
-          </select>
-          <select
-            aria-label={t('file')}
-            value={file?.path}
-            hidden={files.length === 0}
-            onChange={(event) => choose([node, event.currentTarget.value])}
-          >
-            {files.map(({ path, bytes }) => (
-              <option key={path} value={path}>{`${path} (${formatBytes(bytes)})`}</option>
-            ))}
-          </select>
-          {live.value && <ValuesSwitch />}
-        </div>
-        {file === undefined || hidesLiveValues.value ? (
-          <Shown reading={listing}>
-            {() =>
-              hidesLiveValues.value && (
-                <p class="empty">{t('Files contain values, and values are hidden.')}</p>
-              )
-            }
-          </Shown>
-        ) : (
-          <FileText node={node} path={file.path} />
-        )}
-      </section>
-    </LoginGate>
-  );
-}
-
-function FileText({ node, path }: { node: number; path: string }) {
-  const text = useReading({ subject: [node, path], everyMs: FILES_REFRESH_MS }, async () =>
-    source.value?.readFile(node, path),
-  );
-  const lines = useMemo(() => splitLines(text.value ?? ''), [text.value]);
-  return (
-    <Shown reading={text}>
-      {() => (
-        <LongList class="code" count={lines.length} rowHeight={LINE_HEIGHT} label={t('contents')}>
-          {(index) => escapeInvisible(lines[index] ?? '')}
-        </LongList>
-      )}
-    </Shown>
   );
 }

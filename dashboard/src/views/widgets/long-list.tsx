@@ -19,6 +19,8 @@ interface Props {
   readonly class?: string;
   /** Identifies a row while others are added and removed. The default is its index. */
   readonly getKey?: (index: number) => string;
+  /** Shows the last row, also while rows are added, until the user takes over. */
+  readonly startsAtEnd?: boolean;
   readonly children: (index: number) => ComponentChildren;
 }
 
@@ -28,6 +30,7 @@ export function LongList({
   label,
   class: css = '',
   getKey = String,
+  startsAtEnd = false,
   children,
 }: Props) {
   const scroller = useRef<HTMLDivElement>(null);
@@ -50,9 +53,15 @@ export function LongList({
   // The library has no adapter for Preact. Its adapter for React makes the same two calls.
   useLayoutEffect(() => virtualizer._didMount(), [virtualizer]);
   useLayoutEffect(() => virtualizer._willUpdate());
+  // The heights of rows are known only after they are drawn, so the end moves with each of the first draws.
+  const staysAtEnd = useRef(startsAtEnd);
+  useLayoutEffect(() => {
+    if (staysAtEnd.current) scroller.current?.scrollTo(0, scroller.current.scrollHeight);
+  });
+  const release = (): void => void (staysAtEnd.current = false);
   const rows = virtualizer.getVirtualItems();
   return (
-    <div ref={scroller} class={`long-list ${css}`} tabIndex={0} role="region" aria-label={label}>
+    <div ref={scroller} class={`long-list ${css}`} tabIndex={0} role="region" aria-label={label} onWheel={release} onPointerDown={release} onKeyDown={release}>
       <ul
         style={{
           height: `${virtualizer.getTotalSize()}px`,

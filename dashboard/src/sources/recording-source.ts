@@ -4,41 +4,62 @@
  */
 import type { FeedLine } from '#proto/generated/relevo/v1/status.js';
 import { t } from '../texts/translations.js';
+import { readLines } from './proxy-api.js';
 import type { Frame, Source, SourceEvents } from './source.js';
 
-const BYTES_MAX = 64 * 1024 * 1024;
+/** The timeline keeps 3,000 frames, however long it runs. Each would need 350 KB to reach this. */
+const BYTES_MAX = 1024 ** 3;
+const HEADER_BYTES_MAX = 100;
 const HEADER = { relevo: 'recording', format: 2 } as const;
+
+export interface Recording {
+  readonly frames: readonly Frame[];
+  readonly lines: readonly FeedLine[];
+}
 
 type RecordingEntry = { readonly frame: Frame } | { readonly line: FeedLine };
 
-export function encodeRecording(frames: readonly Frame[], lines: readonly FeedLine[]): string {
+/** Returns a Blob, because a long recording may not fit into one string. */
+export function encodeRecording(frames: readonly Frame[], lines: readonly FeedLine[]): Blob {
   const records: readonly unknown[] = [
     HEADER,
     ...lines.map((line) => ({ line })),
     ...frames.map((frame) => ({ frame })),
   ];
-  return `${records.map((each) => JSON.stringify(each)).join('\n')}\n`;
+  return new Blob(records.map((each) => `${JSON.stringify(each)}\n`));
 }
 
-/** Passes the whole recording to `events`. Throws an Error that explains what is wrong with the text. */
-export function openRecording(text: string, events: SourceEvents): Source {
-  if (text.length > BYTES_MAX) throw new Error(t('the recording is larger than 64 MiB'));
-  const [header = '', ...rest] = text.split('\n');
-  if (header.trim() !== JSON.stringify(HEADER)) {
+/** Rejects with an Error that explains what is wrong with the file. */
+export async function readRecording(file: Blob): Promise<Recording> {
+  if (file.size > BYTES_MAX) throw new Error(t('the recording is larger than 1 GiB'));
+  const [header = ''] = (await file.slice(0, HEADER_BYTES_MAX).text()).split('\n');
+  if (header.trim() !== JSON.stringify(HEADER))
     throw new Error(t('this file is not a recording of this version of Relevo'));
+
+  const frames: Frame[] = [];
+  const lines: FeedLine[] = [];
+  let number = 0;
+  // The last line may lack its end.
+  for await (const texts of readLines(new Response(new Blob([file, '\n'])))) {
+    for (const text of texts) {
+      number += 1;
+      if (number === 1 || text.trim() === '') continue;
+      const entry = parseEntry(text);
+      if (entry === null)
+        throw new Error(t('line {line} of the recording is damaged', { line: String(number) }));
+      if ('frame' in entry) frames.push(entry.frame);
+      else lines.push(entry.line);
+    }
   }
-  // Parse everything before the dashboard clears its current content.
-  const records = rest.flatMap((line, index) => {
-    if (line.trim() === '') return [];
-    const parsed = parseEntry(line);
-    if (parsed === null)
-      throw new Error(t('line {line} of the recording is damaged', { line: String(index + 2) }));
-    return [parsed];
-  });
-  if (!records.some((each) => 'frame' in each)) throw new Error(t('the recording is empty'));
+  if (frames.length === 0) throw new Error(t('the recording is empty'));
+  return { frames, lines };
+}
+
+/** Passes the whole recording to `events`. */
+export function openRecording({ frames, lines }: Recording, events: SourceEvents): Source {
   events.restarted();
-  events.lines(records.flatMap((each) => ('line' in each ? [each.line] : [])));
-  for (const each of records) if ('frame' in each) events.frame(each.frame);
+  events.lines(lines);
+  for (const frame of frames) events.frame(frame);
   const rejectRead = (): Promise<never> =>
     Promise.reject(new Error('the recording contains no more data'));
   return {
@@ -58,9 +79,10 @@ export function openRecording(text: string, events: SourceEvents): Source {
 function parseEntry(text: string): RecordingEntry | null {
   try {
     const line = JSON.parse(text) as Partial<{ frame: Frame; line: FeedLine }>;
-    const isFrame =
-      typeof line.frame?.status.atMs === 'number' && Array.isArray(line.frame.status.members);
-    return isFrame || typeof line.line?.text === 'string' ? (line as RecordingEntry) : null;
+    if (line.frame === undefined) return typeof line.line?.text === 'string' ? { line: line.line } : null;
+    const { atMs, members, links, proxies } = line.frame.status;
+    const isFrame = typeof atMs === 'number' && [members, links, proxies].every(Array.isArray);
+    return isFrame ? { frame: line.frame } : null;
   } catch {
     return null;
   }

@@ -10,7 +10,7 @@ import { LiveSource } from '../sources/live-source.js';
 import { errorMessage } from '../sources/messages.js';
 import { PlaygroundSource, type PlaygroundOrigin } from '../sources/playground-source.js';
 import { ProxyApi } from '../sources/proxy-api.js';
-import { encodeRecording, openRecording } from '../sources/recording-source.js';
+import { encodeRecording, openRecording, readRecording } from '../sources/recording-source.js';
 import { NO_NODE, type ActionAnswer, type Source, type SourceEvents } from '../sources/source.js';
 import { t } from '../texts/translations.js';
 import { isStandalone } from './assets.js';
@@ -205,16 +205,18 @@ export function openPlayground(from: PlaygroundOrigin): void {
   switchSource(new PlaygroundSource(from, events));
 }
 
-export function showRecording(text: string): void {
-  const next = batch(() => openRecording(text, events));
+export async function showRecording(file: Blob): Promise<void> {
+  // A damaged file must not end what is open.
+  const recording = await readRecording(file);
   source.value?.close();
+  const next = batch(() => openRecording(recording, events));
   switchSource(next);
   // Start at the first leader, because there is little to see before.
   const firstLeaderMs = timeline.periods.find(({ leader }) => leader !== NO_NODE)?.fromMs;
   seek(firstLeaderMs ?? timeline.frames[0]?.status.atMs ?? 0);
 }
 
-export function exportRecording(): string {
+export function exportRecording(): Blob {
   return encodeRecording(timeline.frames, timeline.lines);
 }
 

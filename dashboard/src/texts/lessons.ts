@@ -271,9 +271,9 @@ export const LESSON_TEXTS = {
     'Cette vue n’a pas de raccourcis.',
   ],
   'This cannot be opened:': ['No se puede abrir:', 'Ouverture impossible :'],
-  'the recording is larger than 64 MiB': [
-    'la grabación ocupa más de 64 MiB',
-    'l’enregistrement dépasse 64 Mio',
+  'the recording is larger than 1 GiB': [
+    'la grabación ocupa más de 1 GiB',
+    'l’enregistrement dépasse 1 Gio',
   ],
   'this file is not a recording of this version of Relevo': [
     'este archivo no es una grabación de esta versión de Relevo',

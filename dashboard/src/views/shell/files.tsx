@@ -9,12 +9,14 @@ import { fileError, frames, sourceKind } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { saveFile } from '../sharing.js';
 
+const RECORDING_START = '{"relevo"';
+
 async function openFile(file: File): Promise<void> {
   fileError.value = null;
   try {
-    const text = await file.text();
-    if (text.startsWith('{"relevo"') || file.name.endsWith('.jsonl')) showRecording(text);
-    else await openLessonFile(file.name.replace(/\.[a-z]+$/, ''), text);
+    const beginning = await file.slice(0, RECORDING_START.length).text();
+    if (beginning === RECORDING_START || file.name.endsWith('.jsonl')) await showRecording(file);
+    else await openLessonFile(file.name.replace(/\.[a-z]+$/, ''), await file.text());
   } catch (error) {
     fileError.value = errorMessage(error);
   }

@@ -12,9 +12,10 @@ export function listenToKeys(): void {
     }
     const name = shiftKey && key.startsWith('Arrow') ? `⇧${key}` : key;
     const shortcut = offeredShortcuts().find(({ keys }) => keys.includes(name));
+    // A dialog hides the rest of the dashboard. The browser closes it on Escape.
+    const isCovered = isHelpOpen.value || document.querySelector('dialog[open]') !== null;
     if (key === '?') isHelpOpen.value = !isHelpOpen.value;
-    // The help dialog hides the rest of the dashboard. The browser closes it on Escape.
-    else if (isHelpOpen.value || shortcut === undefined) return;
+    else if (isCovered || shortcut === undefined) return;
     else shortcut.run(name);
     event.preventDefault();
   });

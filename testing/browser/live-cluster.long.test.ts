@@ -267,6 +267,7 @@ needsChromium('the dashboard', () => {
       await watched.sees(added, 'follower');
       await watched.row(added).click();
       await watched.press(`remove ${added}`);
+      await watched.press('remove for good');
       await page.getByText('3 of 3 healthy').waitFor();
       await watched.end();
     });

@@ -130,6 +130,7 @@ needsChromium('the dashboard', () => {
     await watched.press('edit');
     await page.locator('textarea').press('Control+End');
     await paste(page, '\nd');
+    await watched.press('keep both kinds, as hex');
     await page.getByText('mixed line ends').waitFor();
     await lifetime.selectOption('remove');
     await save(watched);

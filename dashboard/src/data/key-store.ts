@@ -19,7 +19,7 @@ export interface Query extends KeyRange {
   /** The revision to read. The default is the newest. */
   readonly revision?: number;
   readonly withValues?: true;
-  /** Reads the lease without the value. Use it only for a single key. */
+  /** Reads the lease without the value. The server sorts the whole range for that, so keep the range small. */
   readonly withLease?: true;
 }
 

@@ -491,4 +491,8 @@ export const CLUSTER_TEXTS = {
   "There is a leader, but the proxy finds that writes do not work.": ["Hay un líder, pero el proxy detecta que las escrituras no funcionan.", "Il y a un leader, mais le proxy constate que les écritures ne passent pas."],
   "The proxy sends writes to {name}, not to the leader.": ["El proxy envía las escrituras a {name}, no al líder.", "Le proxy envoie les écritures à {name}, et non au leader."],
   "The proxy sends writes and reads to the leader.": ["El proxy envía las escrituras y las lecturas al líder.", "Le proxy envoie les écritures et les lectures au leader."],
+  "Remove {name} from the cluster?": ["¿Quitar {name} del clúster?", "Retirer {name} du cluster ?"],
+  "{name} stops, and can never join again. You can only add a new node.": ["{name} se detiene y no podrá volver a unirse. Solo podrá añadir un nodo nuevo.", "{name} s’arrête et ne pourra plus revenir. Vous pourrez seulement ajouter un nouveau nœud."],
+  "Each write then needs {majority} of {all} nodes.": ["Cada escritura necesitará entonces {majority} de {all} nodos.", "Chaque écriture aura alors besoin de {majority} nœuds sur {all}."],
+  "remove for good": ["quitar definitivamente", "retirer définitivement"],
 } as const;

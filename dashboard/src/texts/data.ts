@@ -367,4 +367,11 @@ export const DATA_TEXTS = {
   "{path} has changed while it was read": ["{path} ha cambiado durante la lectura", "{path} a changé pendant la lecture"],
   "Nothing was copied: {reason}": ["No se copió nada: {reason}", "Rien n’a été copié : {reason}"],
   "No answer, and so an empty disk: {names}": ["Sin respuesta, y por tanto con el disco vacío: {names}", "Sans réponse, donc avec un disque vide : {names}"],
+  "A program waits for this lock. It loses its place in the queue.": ["Un programa espera este bloqueo. Perderá su lugar en la cola.", "Un programme attend ce verrou. Il perdra sa place dans la file."],
+  "A program holds this lock. The next one gets it at once, while the first may still be working.": ["Un programa tiene este bloqueo. El siguiente lo obtendrá al instante, aunque el primero siga trabajando.", "Un programme détient ce verrou. Le suivant l’obtiendra aussitôt, même si le premier travaille encore."],
+  "Running programs hold {keys} here, for a lock, an election or a registration. Another program can take over at once, while the first may still be working.": ["Hay programas en marcha que tienen aquí {keys}, para un bloqueo, una elección o un registro. Otro programa puede tomar el relevo al instante, aunque el primero siga trabajando.", "Des programmes en marche détiennent ici {keys}, pour un verrou, une élection ou un enregistrement. Un autre peut prendre le relais aussitôt, même si le premier travaille encore."],
+  "These keys are too many to check for locks. A program that holds one loses it.": ["Son demasiadas claves para buscar bloqueos. Un programa que tenga uno lo perderá.", "Ces clés sont trop nombreuses pour y chercher des verrous. Un programme qui en détient un le perdra."],
+  "The pasted text had other line ends. All lines now end with {name}.": ["El texto pegado tenía otros finales de línea. Ahora todas las líneas terminan en {name}.", "Le texte collé avait d’autres fins de ligne. Toutes les lignes finissent maintenant par {name}."],
+  "keep {name}": ["mantener {name}", "garder {name}"],
+  "keep both kinds, as hex": ["mantener ambos tipos, en hex", "garder les deux sortes, en hex"],
 } as const;

@@ -2,6 +2,8 @@
  * The controls of the Cluster view, with which the user sends requests, stops nodes, injects faults and changes the
  * members. A control appears only where it works: some need a cluster of `npm start`, and some the playground.
  */
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
 import type { ClusterStatus, MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import type { Action } from '#simulator/playground/index.js';
 import { applyAction } from '../../state/commands.js';
@@ -9,12 +11,12 @@ import { findLeader } from '../../state/consistent-view.js';
 import {
   controlsNodes,
   sourceKind,
-  nodeName,
   readOnlyReason,
   selectedNode,
 } from '../../state/store.js';
 import { t, type Text } from '../../texts/translations.js';
 import { displayRole } from '../labels.js';
+import { Dialog } from '../widgets/dialog.js';
 import { Conditions } from './conditions.js';
 import { KeyForm, TrafficSwitch } from './requests.js';
 
@@ -28,7 +30,7 @@ export function Actions({ status }: { status: ClusterStatus }) {
         <KeyForm member={member} />
         <TrafficSwitch />
       </div>
-      {member && <NodeActions member={member} />}
+      {member && <NodeActions member={member} status={status} />}
     </section>
   );
 }
@@ -63,7 +65,12 @@ function LeaderButtons({ status }: { status: ClusterStatus }) {
 /** `title` is the tooltip. It begins with the keyboard shortcut, if there is one. */
 type ButtonSpec = readonly [label: Text, action: Action, title?: Text];
 
-function NodeActions({ member }: { member: MemberStatus }) {
+interface MemberProps {
+  readonly member: MemberStatus;
+  readonly status: ClusterStatus;
+}
+
+function NodeActions({ member, status }: MemberProps) {
   const { node } = member;
   const isPlayground = sourceKind.value === 'playground';
   const role = displayRole(member);
@@ -99,15 +106,43 @@ function NodeActions({ member }: { member: MemberStatus }) {
   return (
     <div class="card">
       <h3>{member.name}</h3>
-      <Buttons
-        buttons={
-          controlsNodes.value
-            ? [...buttons, ['remove {name}', { type: 'remove-node', node }]]
-            : [transfer]
-        }
-      />
+      <Buttons buttons={controlsNodes.value ? buttons : [transfer]}>
+        {controlsNodes.value && <RemoveButton key={node} member={member} status={status} />}
+      </Buttons>
       {controlsNodes.value && !isDown && <DiskActions node={node} />}
     </div>
+  );
+}
+
+/** Unlike a fault, a removal cannot be taken back. So this asks first. */
+function RemoveButton({ member: { node, name }, status }: MemberProps) {
+  const [isAsking, setIsAsking] = useState(false);
+  const close = (): void => setIsAsking(false);
+  const remove = (): void => {
+    close();
+    void applyAction({ type: 'remove-node', node });
+  };
+  const all = status.members.filter((each) => each.node !== node && each.status?.role !== 'learner').length;
+  return (
+    <>
+      <button type="button" onClick={() => setIsAsking(true)}>
+        {t('remove {name}', { name })}
+      </button>
+      {isAsking && (
+        <Dialog title={t('Remove {name} from the cluster?', { name })} onClose={close}>
+          <p>{t('{name} stops, and can never join again. You can only add a new node.', { name })}</p>
+          <p>{t('Each write then needs {majority} of {all} nodes.', { majority: Math.floor(all / 2) + 1, all })}</p>
+          <p class="buttons">
+            <button type="button" onClick={close}>
+              {t('cancel')}
+            </button>
+            <button type="button" class="danger" onClick={remove}>
+              {t('remove for good')}
+            </button>
+          </p>
+        </Dialog>
+      )}
+    </>
   );
 }
 
@@ -150,7 +185,7 @@ export function ClusterActions() {
   );
 }
 
-function Buttons({ buttons }: { buttons: readonly ButtonSpec[] }) {
+function Buttons({ buttons, children }: { buttons: readonly ButtonSpec[]; children?: ComponentChildren }) {
   return (
     <span class="buttons">
       {buttons.map(([label, action, title]) => (
@@ -160,9 +195,10 @@ function Buttons({ buttons }: { buttons: readonly ButtonSpec[] }) {
           title={title && t(title)}
           onClick={() => void applyAction(action)}
         >
-          {t(label, { name: nodeName(selectedNode.value) })}
+          {t(label)}
         </button>
       ))}
+      {children}
     </span>
   );
 }

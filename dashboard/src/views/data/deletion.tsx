@@ -4,7 +4,7 @@
  */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { formatShortKey, type Bytes } from '../../data/bytes.js';
+import { endOfPrefix, formatShortKey, type Bytes } from '../../data/bytes.js';
 import type { Etcd } from '../../data/etcd.js';
 import { readLatest, singleKey, type Pair } from '../../data/key-store.js';
 import { formatShortValue } from '../../data/value-format.js';
@@ -14,8 +14,12 @@ import { showToast } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
 import { Dialog } from '../widgets/dialog.js';
+import { CandidatesWarning, DeletionWarning, isCandidate } from './locks.js';
 import { ErrorNotice } from './login.js';
 import { Shown } from './shown.js';
+
+/** A folder with more keys is not searched for locks. */
+const CHECKED_KEYS_MAX = 5_000;
 
 interface Props {
   readonly etcd: Etcd;
@@ -41,6 +45,7 @@ export function DeleteKey({ etcd, original, onClose }: Props & { original: Pair 
       onDelete={pair && !isRunning ? run : null}
       onClose={onClose}
     >
+      {pair && <DeletionWarning etcd={etcd} pair={pair} />}
       {hasTried && (
         <Shown reading={reading}>
           {(newest) =>
@@ -61,9 +66,9 @@ export function DeleteKey({ etcd, original, onClose }: Props & { original: Pair 
 export function DeleteFolder({ etcd, prefix, onClose }: Props & { prefix: Bytes }) {
   // The count is not polled, so that it cannot change just before the click. Each attempt to delete reloads it.
   const keyCount = useReading({ subject: [prefix, writeCount.value], everyMs: NO_REFRESH }, () =>
-    etcd.count(prefix),
+    inspectFolder(etcd, prefix),
   );
-  const { count = null, revision = 0 } = keyCount.value ?? {};
+  const { count = null, revision = 0, candidates = 0 } = keyCount.value ?? {};
   const { run, error, isRunning } = useDeletion(
     () => etcd.deletePrefix(prefix, revision),
     count ?? 0,
@@ -76,8 +81,23 @@ export function DeleteFolder({ etcd, prefix, onClose }: Props & { prefix: Bytes 
       error={error ?? keyCount.error}
       onDelete={count !== null && !isRunning ? run : null}
       onClose={onClose}
-    />
+    >
+      {candidates === null ? (
+        <p class="notice warning">{t('These keys are too many to check for locks. A program that holds one loses it.')}</p>
+      ) : (
+        candidates > 0 && <CandidatesWarning count={candidates} />
+      )}
+    </Confirmation>
   );
+}
+
+/** Counts the keys, and the candidates for locks among them. `candidates` is null if the keys are too many. */
+async function inspectFolder(etcd: Etcd, prefix: Bytes) {
+  const { count, revision } = await etcd.count(prefix);
+  if (count > CHECKED_KEYS_MAX) return { count, revision, candidates: null };
+  const range = { from: prefix, to: endOfPrefix(prefix) };
+  const { pairs } = await readLatest(etcd, { ...range, limit: CHECKED_KEYS_MAX, withLease: true });
+  return { count, revision, candidates: pairs.filter(isCandidate).length };
 }
 
 /** Runs a deletion and keeps its state. `deleteKeys` resolves with false if a key was written meanwhile. */

@@ -1,5 +1,5 @@
 /** The editor's field for a value. The user types text or hexadecimal digits, or chooses a file. */
-import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { fromArray, fromText, parseHex, toHex, toText, type Bytes } from '../../data/bytes.js';
 import { detectLineEnd, withLineEnd, type LineEnd } from '../../data/line-ends.js';
 import { detectFormats, indentJson, isJson } from '../../data/value-format.js';
@@ -60,15 +60,16 @@ export function DraftField({ draft, value, caret, isChanged, onChange, onError }
   const onCopy = ({ currentTarget: field }: { currentTarget: HTMLTextAreaElement }): void => {
     copied.current = field.value.slice(field.selectionStart, field.selectionEnd);
   };
-  const beforeInsert = (event: Event, inserted: string): void => {
+  // A paste with other line ends gets those of the draft. This is the text with both kinds, which the user may prefer.
+  const [asPasted, setAsPasted] = useState<string | null>(null);
+  const beforeInsert = (inserted: string): void => {
     if (draft.format !== 'text' || textarea.current === null || !/[\r\n]/.test(inserted)) return;
     const { value: text, selectionStart, selectionEnd } = textarea.current;
     const kept = [text.slice(0, selectionStart), text.slice(selectionEnd)];
     const result = kept.map((part) => withLineEnd(part, draft.lineEnd)).join(inserted);
     insertedLineEnd.current = detectLineEnd(result);
     if (insertedLineEnd.current !== null || withLineEnd(inserted, '\n') === copied.current) return;
-    event.preventDefault();
-    onChange(toDraft(fromText(result)));
+    setAsPasted(result);
   };
   // The browser's undo restores only the text. These are the line ends, by the kind of input and the restored text.
   const restored = useRef(new Map<string, LineEnd>()).current;
@@ -140,6 +141,17 @@ export function DraftField({ draft, value, caret, isChanged, onChange, onError }
           />
         </label>
       </div>
+      {draft.format === 'text' && asPasted !== null && (
+        <PastedLineEnds
+          draft={draft}
+          asPasted={asPasted}
+          onChoose={(chosen) => {
+            setAsPasted(null);
+            onChange(chosen);
+            textarea.current?.focus();
+          }}
+        />
+      )}
       {draft.format === 'hex' && value !== null && (
         <MixedLineEnds value={value} onChange={onChange} />
       )}
@@ -156,14 +168,39 @@ export function DraftField({ draft, value, caret, isChanged, onChange, onError }
           value={draft.text}
           onCopy={onCopy}
           onCut={onCopy}
-          onPaste={(event) => beforeInsert(event, event.clipboardData?.getData('text/plain') ?? '')}
+          onPaste={(event) => beforeInsert(event.clipboardData?.getData('text/plain') ?? '')}
           onBeforeInput={(event) => {
-            if (event.data?.includes('\r') === true) beforeInsert(event, event.data);
+            if (event.data?.includes('\r') === true) beforeInsert(event.data);
           }}
           onInput={(event) => onInput(event.currentTarget.value, event.inputType)}
         />
       )}
     </>
+  );
+}
+
+interface PastedProps {
+  readonly draft: Draft;
+  readonly asPasted: string;
+  readonly onChoose: (draft: Draft) => void;
+}
+
+function PastedLineEnds({ draft, asPasted, onChoose }: PastedProps) {
+  return (
+    <p class="notice" role="status">
+      {t('The pasted text had other line ends. All lines now end with {name}.', { name: draft.lineEnd === '\n' ? 'LF' : 'CRLF' })}
+      {LINE_END_NAMES.map(([lineEnd, name]) => (
+        <button key={name} type="button" class="text" onClick={() => onChoose({ ...draft, lineEnd })}>
+          {lineEnd === draft.lineEnd ? t('keep {name}', { name }) : t('change all to {name}', { name })}
+        </button>
+      ))}
+      {/* After more typing, this would discard what was typed. */}
+      {withLineEnd(asPasted, '\n') === draft.text && (
+        <button type="button" class="text" onClick={() => onChoose(toDraft(fromText(asPasted)))}>
+          {t('keep both kinds, as hex')}
+        </button>
+      )}
+    </p>
   );
 }
 

@@ -24,7 +24,7 @@ interface Props {
   readonly pair: Pair;
 }
 
-const isCandidate = ({ key, lease }: Pair): boolean =>
+export const isCandidate = ({ key, lease }: Pair): boolean =>
   lease !== NO_LEASE && key.endsWith(`/${hexId(lease)}`);
 
 /** Relevo's library writes its host and process into the value. etcd's clients leave it empty. */
@@ -109,6 +109,30 @@ export function LockQueue({ etcd, pair }: Props) {
     </section>
   );
 }
+
+/** What the deletion of a key does to the program that has written it. Shows nothing for an ordinary key. */
+export function DeletionWarning({ etcd, pair }: Props) {
+  const isWaiting = useReading({ subject: [pair.key], everyMs: ROW_REFRESH_MS }, async () => {
+    if (!isLock(pair)) return false;
+    const [winner] = (await readLockQueue(etcd, folderOf(pair), 1)).pairs;
+    return winner !== undefined && winner.key !== pair.key;
+  });
+  if (!isCandidate(pair)) return null;
+  if (!isLock(pair) || isWaiting.state !== 'current') return <CandidatesWarning count={1} />;
+  return (
+    <p class="notice warning" role="alert">
+      {isWaiting.value
+        ? t('A program waits for this lock. It loses its place in the queue.')
+        : t('A program holds this lock. The next one gets it at once, while the first may still be working.')}
+    </p>
+  );
+}
+
+export const CandidatesWarning = ({ count }: { count: number }) => (
+  <p class="notice warning" role="alert">
+    {t('Running programs hold {keys} here, for a lock, an election or a registration. Another program can take over at once, while the first may still be working.', { keys: formatKeyCount(count) })}
+  </p>
+);
 
 const Role = ({ holds }: { holds: boolean }) => (
   <span class={`lock-role ${holds ? 'good' : ''}`}>{holds ? t('holds the lock') : t('waits')}</span>

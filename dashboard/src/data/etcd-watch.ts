@@ -1,8 +1,7 @@
 /** Reads past events through the watch of etcd's JSON gateway, which answers with one message on each line. */
 import { readLines, type ProxyApi } from '../sources/proxy-api.js';
 import { toPair, type Fields, type KeyValue } from './etcd-json.js';
-import type { Pair } from './key-store.js';
-import type { WatchUpdate } from './short-watch.js';
+import type { KeyEvent, WatchUpdate } from './short-watch.js';
 
 interface WatchMessage {
   readonly result?: Fields<'compact_revision'> & {
@@ -10,7 +9,7 @@ interface WatchMessage {
     readonly created?: true;
     readonly canceled?: true;
     readonly fragment?: true;
-    readonly events?: readonly { kv: KeyValue }[];
+    readonly events?: readonly { kv: KeyValue; prev_kv?: KeyValue }[];
   };
 }
 
@@ -40,14 +39,14 @@ export async function* watchFrom(
 
 /** Reads a watch until the server cancels it, or reports its progress. */
 async function* readUpdates(response: Response): AsyncGenerator<WatchUpdate> {
-  let events: Pair[] = [];
+  let events: KeyEvent[] = [];
   for await (const lines of readLines(response)) {
     // A long message on a slow line must not count as silence.
     yield { events: [], compacted: 0, reached: 0 };
 
     for (const line of lines) {
       const { result = {} } = JSON.parse(line) as WatchMessage;
-      for (const { kv } of result.events ?? []) events.push(toPair({ version: '0', ...kv }));
+      for (const { kv, prev_kv } of result.events ?? []) events.push({ ...toPair({ version: '0', ...kv }), previous: prev_kv && toPair(prev_kv) });
       // The events of a large revision come in several messages.
       if (result.fragment) continue;
 

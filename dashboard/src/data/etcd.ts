@@ -202,7 +202,7 @@ export class Etcd implements KeyStore {
 
   watchPrefix(prefix: Bytes, revision: number, signal: AbortSignal): AsyncGenerator<WatchUpdate> {
     const range = rangeFields({ from: prefix, to: endOfPrefix(prefix) });
-    return watchFrom(this.#api, { ...range, fragment: true }, revision, signal);
+    return watchFrom(this.#api, { ...range, fragment: true, prev_kv: true }, revision, signal);
   }
 
   /** Reads the times and users of revisions. Only Relevo's own nodes have them. */

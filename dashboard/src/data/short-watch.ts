@@ -7,9 +7,14 @@ import type { Pair } from './key-store.js';
 /** A silence also ends a watch, because an old etcd reports no progress, and other servers drop a late report. */
 export const SILENCE_MS = { withProgress: 10_000, withoutProgress: 750 };
 
+export interface KeyEvent extends Pair {
+  /** The key before the change. It is missing for a new key, after a compaction, and unless the watch asks for it. */
+  readonly previous?: Pair | undefined;
+}
+
 export interface WatchUpdate {
   /** The events of whole revisions. A deletion has version 0. */
-  readonly events: readonly Pair[];
+  readonly events: readonly KeyEvent[];
   /** The revision to which the watch skips because of a compaction, or 0. */
   readonly compacted: number;
   /** The revision that the watch has reached, or 0 if this update does not tell. */

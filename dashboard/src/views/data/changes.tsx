@@ -1,7 +1,7 @@
 /** The tab with the recent changes of a prefix. It polls for new ones. */
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { formatKey, formatShortKey, parseKey, type Bytes } from '../../data/bytes.js';
-import { ACTIONS, undoCommand, type RevisionSummary } from '../../data/changes.js';
+import { ACTIONS, findUndoable, hasExpired, undoCommand, type RevisionSummary } from '../../data/changes.js';
 import { isDenied, type Etcd, type Stamp } from '../../data/etcd.js';
 import {
   needsWiderWindow,
@@ -52,6 +52,7 @@ function ChangeList({ etcd, prefix }: { etcd: Etcd; prefix: Bytes }) {
   );
   const { error } = changes;
   const summaries = changes.value?.replay.summaries ?? [];
+  const undoable = useMemo(() => findUndoable(summaries), [changes.value?.replay]);
   // This asks for the time and user of each row once.
   const { value: stamps = [] } = useReading<readonly Stamp[]>(
     { subject: [prefix], extent: [changes.value?.replay], everyMs: NO_REFRESH },
@@ -73,7 +74,7 @@ function ChangeList({ etcd, prefix }: { etcd: Etcd; prefix: Bytes }) {
                 <Row
                   key={row.revision}
                   row={{ ...findRevision(stamps, row.revision), ...row }}
-                  command={row.revision > replay.compacted && undoCommand(row.revision, prefix)}
+                  command={row.revision > replay.compacted && undoable.has(row.revision) && undoCommand(row.revision, prefix)}
                 />
               ))}
             </div>
@@ -141,7 +142,8 @@ async function readChanges(
 }
 
 function Row({ row, command }: { row: RevisionSummary & Stamp; command: string | false }) {
-  const { revision, counts, keys } = row;
+  const { revision, counts, keys, hasLease } = row;
+  const isExpiry = hasExpired(row.deadlineMs, row.time);
   return (
     <div class="record">
       <div class="when">
@@ -151,7 +153,7 @@ function Row({ row, command }: { row: RevisionSummary & Stamp; command: string |
       <div class="what">
         {ACTIONS.filter((action) => counts[action] > 0).map((action) => (
           <span key={action} class={action === 'deleted' ? 'ill' : ''}>
-            {t(`{keys} ${action}`, { keys: formatKeyCount(counts[action]) })}
+            {t(`{keys} ${action === 'deleted' && isExpiry ? 'expired' : action}`, { keys: formatKeyCount(counts[action]) })}
           </span>
         ))}
         {keys.map((key) => (
@@ -165,6 +167,9 @@ function Row({ row, command }: { row: RevisionSummary & Stamp; command: string |
         <span>
           <span class="note">{t('to undo:')}</span> <code class="mono">{command}</code>
         </span>
+      )}
+      {hasLease && counts.deleted > 0 && (
+        <span class="note">{t('Undo leaves out keys with a lease or a time to live. Open such a key to see its history.')}</span>
       )}
     </div>
   );

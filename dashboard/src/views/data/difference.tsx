@@ -16,12 +16,15 @@ interface Props {
   /** Without an earlier value, the beginning of the new one is shown. */
   readonly readBefore: ValueReader | undefined;
   readonly readAfter: ValueReader;
+  /** If the lifetime has changed, the write had a purpose even with the same value. */
+  readonly isLifetimeNew: boolean;
 }
 
-export function ValueChange({ readBefore, readAfter }: Props) {
-  const change = useReading({ subject: [readBefore, readAfter], everyMs: NO_REFRESH }, async () => {
+export function ValueChange({ readBefore, readAfter, isLifetimeNew }: Props) {
+  const change = useReading({ subject: [readBefore, readAfter, isLifetimeNew], everyMs: NO_REFRESH }, async () => {
     const [before = null, after] = await Promise.all([readBefore?.(), readAfter()]);
     if (after === null) return <Unknown />;
+    if (isLifetimeNew && before === after) return null;
     return before === null ? (
       <Beginning value={after} />
     ) : (

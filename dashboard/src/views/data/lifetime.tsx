@@ -26,6 +26,13 @@ export function toLifetime(choice: LifetimeChoice, current: Pair | null): Lifeti
     : null;
 }
 
+/** Proposes the time to live that a version had when it was written. */
+export function proposeLifetime(deadlineMs: number, writtenAt: Date | undefined): LifetimeChoice {
+  if (writtenAt === undefined) return { kind: 'set', seconds: SECONDS.proposed };
+  const seconds = Math.max(1, Math.round((deadlineMs - writtenAt.getTime()) / 1_000));
+  return { kind: 'set', seconds: String(seconds) };
+}
+
 interface FieldProps {
   readonly choice: LifetimeChoice;
   readonly current: Pair | null;

@@ -1,18 +1,16 @@
 /** The history of the selected key: who changed what and when, and a way back to each version. */
 import { useState } from 'preact/hooks';
 import type { Bytes } from '../../data/bytes.js';
-import type { Etcd, Stamp } from '../../data/etcd.js';
 import { readHistory, type History, type Version } from '../../data/history.js';
-import { NO_LEASE, readValue, type KeyStore, type Pair } from '../../data/key-store.js';
-import { live, writeCount, writer } from '../../state/data.js';
+import { readValue, singleKey, type KeyStore, type Pair } from '../../data/key-store.js';
+import { live, writer } from '../../state/data.js';
 import { NO_REFRESH, useReading, type Attempt } from '../../state/reading.js';
-import { showToast } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
-import { ValueChange, type ValueReader } from './difference.js';
+import type { ValueReader } from './difference.js';
 import { LifetimeWarning } from './lifetime.js';
-import { ErrorNotice } from './login.js';
 import { Shown, ShownBriefly } from './shown.js';
 import { readStamps, TimeAndUser } from './stamps.js';
+import { describeChange, VersionChange, VersionRow, type Row } from './version-row.js';
 
 const VERSIONS_PER_PAGE = 10;
 const FIRST_REVISION = 1;
@@ -35,12 +33,6 @@ interface Props {
   readonly chosen: Version | null;
   /** Gets null for the current version. */
   readonly onChoose: (version: Version | null) => void;
-}
-
-interface Row {
-  readonly version: Version;
-  readonly stamp: Stamp | undefined;
-  readonly read: ValueReader;
 }
 
 export function Versions({ store, name, current, chosen, onChoose }: Props) {
@@ -67,7 +59,7 @@ export function Versions({ store, name, current, chosen, onChoose }: Props) {
       <Shown reading={reading}>
         {({ rows, shownMax, newest, end }) => (
           <>
-            {writer.value && (
+            {writer.value && newest !== null && (
               <LifetimeWarning
                 etcd={writer.value}
                 earlier={rows.slice(0, shownMax).map(({ version }) => version.pair)}
@@ -78,9 +70,9 @@ export function Versions({ store, name, current, chosen, onChoose }: Props) {
               {rows.slice(0, shownMax).map((row, index) => (
                 <VersionRow
                   key={row.version.modRevision}
-                  {...row}
+                  row={row}
                   name={name}
-                  readBefore={rows[index + 1]?.read}
+                  before={rows[index + 1]}
                   newest={newest}
                   isSelected={row.version.modRevision === selectedRevision}
                   onChoose={onChoose}
@@ -101,13 +93,7 @@ export function Versions({ store, name, current, chosen, onChoose }: Props) {
               (searchesDeletions ? (
                 <p class="note">
                   <ShownBriefly reading={deletions}>
-                    {({ searchedFrom }) =>
-                      t(
-                        searchedFrom === FIRST_REVISION
-                          ? 'No older changes were found.'
-                          : 'searching …',
-                      )
-                    }
+                    {describeSearch}
                   </ShownBriefly>
                 </p>
               ) : (
@@ -139,15 +125,13 @@ export function VersionsAfter({
       <Shown reading={reading}>
         {({ rows }) => (
           <ol>
-            {newer.slice(0, VERSIONS_PER_PAGE).map(({ version, stamp, read }, index) => (
-              <li key={version.modRevision}>
+            {newer.slice(0, VERSIONS_PER_PAGE).map((row, index) => (
+              <li key={row.version.modRevision}>
                 <div class="when">
-                  <TimeAndUser stamp={stamp} />
-                  <small>{describeChange(version)}</small>
+                  <TimeAndUser stamp={row.stamp} />
+                  <small>{describeChange(row, rows[index + 1])}</small>
                 </div>
-                {version.pair && (
-                  <ValueChange readBefore={rows[index + 1]?.read} readAfter={read} />
-                )}
+                <VersionChange row={row} before={rows[index + 1]} />
               </li>
             ))}
           </ol>
@@ -218,92 +202,17 @@ function createReader(
   };
 }
 
-interface RowProps extends Row, Pick<Props, 'name' | 'onChoose'> {
-  readonly readBefore: ValueReader | undefined;
-  /** The key with its value as the top of the list shows it, or null if it is deleted. */
-  readonly newest: Pair | null;
-  readonly isSelected: boolean;
-}
-
-function VersionRow(props: RowProps) {
-  const { name, version, stamp, read, readBefore, newest, isSelected, onChoose } = props;
-  const [error, setError] = useState<unknown>(null);
-  const [isSaving, setIsSaving] = useState(false);
-  const isNewest = version.modRevision === newest?.modRevision;
-  const pair = isNewest ? newest : version.pair;
-  // A deleted key would come back without its lease, so a session or a lock would never end.
-  const canRestore = pair !== null && !isNewest && (newest !== null || pair.lease === NO_LEASE);
-  const restore = async (etcd: Etcd): Promise<void> => {
-    setIsSaving(true);
-    setError(null);
-    try {
-      await writeBack(etcd, name, version, newest);
-      showToast(
-        t('restored the value of revision {revision}', { revision: String(version.modRevision) }),
-      );
-      onChoose(null);
-    } catch (failure) {
-      setError(failure);
-    }
-    setIsSaving(false);
-    writeCount.value += 1;
-  };
-  const etcd = writer.value;
-  return (
-    <li aria-current={isSelected}>
-      <div class="when">
-        <TimeAndUser stamp={stamp} />
-        <button
-          type="button"
-          class="text"
-          disabled={pair === null}
-          onClick={() => onChoose(isNewest ? null : version)}
-        >
-          {t('revision {revision}', { revision: String(version.modRevision) })}{' '}
-          <small>{describeChange(version)}</small>
-        </button>
-      </div>
-      {isNewest && <span class="note">{t('current')}</span>}
-      {canRestore && etcd !== null && (
-        <button
-          type="button"
-          disabled={isSaving}
-          // The rows move after a restore, so the second click of a double click would hit another version.
-          onClick={({ detail: clicks }) => {
-            if (clicks <= 1) void restore(etcd);
-          }}
-        >
-          {t('restore')}
-        </button>
-      )}
-      <ErrorNotice error={error} />
-      {pair && <ValueChange readBefore={readBefore} readAfter={read} />}
-    </li>
-  );
-}
-
-/** Writes the value of `version` as an edit would. Rejects if the key differs from `expected`. */
-async function writeBack(
-  etcd: Etcd,
-  key: Bytes,
-  version: Version,
-  expected: Pair | null,
-): Promise<void> {
-  const value = await readValue(etcd, key, version.seenAt);
-  if (value === null) throw new Error(t('Older changes are compacted.'));
-  const saved = await etcd.put(key, value, expected);
-  if (saved === null) throw new Error(t('Not saved: the key was changed meanwhile.'));
-}
-
-function describeChange({ pair }: Version): string {
-  if (pair === null) return t('deleted');
-  return pair.version === 1 ? t('created') : t('changed');
-}
-
 interface Deletions {
   readonly revisions: readonly number[];
   /** The revision from which the search is complete, or null. */
   readonly searchedFrom: number | null;
+  /** Whether a search from the first revision has met a compaction, which hides the deletions before it. */
+  readonly isCompacted?: boolean;
+}
+
+function describeSearch({ searchedFrom, isCompacted = false }: Deletions): string {
+  if (searchedFrom !== FIRST_REVISION) return t('searching …');
+  return t(isCompacted ? 'The older history is compacted, so earlier changes of this key are unknown.' : 'No older changes were found.');
 }
 
 /** Watches the key's deletions from revision `from`. This is costly for the server, so null turns it off. */
@@ -315,7 +224,8 @@ function useDeletions(store: KeyStore, key: Bytes, from: number | null, { pair }
       report({ revisions, searchedFrom: null });
     };
     if (from !== null) await store.followDeletions(key, from, add, signal);
-    return { revisions, searchedFrom: from };
+    const isCompacted = from === FIRST_REVISION && (await store.range({ ...singleKey(key), limit: 1, revision: from })) === null;
+    return { revisions, searchedFrom: from, isCompacted };
   };
   return useReading(
     { subject: [key], extent: [from, pair?.createRevision], everyMs: NO_REFRESH },

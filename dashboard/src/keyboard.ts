@@ -21,7 +21,11 @@ export function listenToKeys(): void {
   });
   // Remove the focus after a mouse click (`detail > 0`). Otherwise the space key would press the button again.
   addEventListener('click', ({ target, detail }) => {
-    if (detail > 0 && target instanceof Element) target.closest('button')?.blur();
+    if (detail === 0 || !(target instanceof Element)) return;
+    target.closest('button')?.blur();
+    // A label gives the focus to its box only after this event.
+    const box = target.closest('label')?.querySelector<HTMLElement>('[type=checkbox]');
+    if (box) setTimeout(() => box.blur());
   });
 }
 
@@ -32,6 +36,7 @@ function consumesKey(target: HTMLElement, key: string): boolean {
     // On the time slider (`.track`), the arrow keys keep their shortcuts, which step through the history.
     return isArrow && target.closest('.track') === null;
   }
+  if (target.matches('[type=checkbox]')) return key === ' ';
   if (/^(INPUT|SELECT|TEXTAREA)$/.test(target.tagName)) return true;
   return target instanceof HTMLButtonElement && key === ' ';
 }

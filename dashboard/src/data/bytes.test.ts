@@ -1,6 +1,7 @@
 import {
   dumpLine,
   endOfPrefix,
+  escapeHidden,
   formatKey,
   formatShortKey,
   fromText,
@@ -74,3 +75,12 @@ test('deep nesting and long lines stay in proportion', () => {
     2_000, 2_000, 500, 0, 1,
   ]);
 });
+
+test.each(['10\u00a0€\t5\u202f%', '❤️ 👩🏽‍💻 🏳️‍🌈 1️⃣', 'می\u200cخواهم', '東\u3000京'])('ordinary text stays: %s', (text) => {
+  expect(escapeHidden(text)).toBe(text);
+});
+
+test.each(['a\u202eb', 'a\u200db', 'a\ufe0f', '❤️\ufe0f', '❤\u200da', '🏴\u{e0061}\u{e007f}', 'a\rb'])(
+  'what could hide or reorder text is marked: %j',
+  (text) => expect(escapeHidden(text)).toContain('\\x'),
+);

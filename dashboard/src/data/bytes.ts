@@ -9,6 +9,20 @@ export type Bytes = string;
 const STRICT_UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Matches control characters, format characters (such as those for text direction), and unusual spaces. */
 const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}]|[^\P{Zs} ]/gu;
+/** One emoji with the invisible characters that belong to it: a picture or several joined ones, a key cap or a flag. */
+const PICTURE = String.raw`\p{Extended_Pictographic}[\ufe0e\ufe0f\p{Emoji_Modifier}]?`;
+export const EMOJI = [
+  String.raw`\u{1f3f4}\u{e0067}\u{e0062}(?:\u{e0065}\u{e006e}\u{e0067}|\u{e0073}\u{e0063}\u{e0074}|\u{e0077}\u{e006c}\u{e0073})\u{e007f}`,
+  String.raw`${PICTURE}(?:\u200d${PICTURE})*`,
+  String.raw`[\d#*]\ufe0f\u20e3`,
+].join('|');
+/** The spelling of these scripts needs joiners between letters. */
+const JOINING = `[${['Arab', 'Beng', 'Deva', 'Knda', 'Mlym', 'Sinh', 'Taml', 'Telu'].map((script) => `\\p{sc=${script}}`).join('')}]`;
+/** Captures what is part of ordinary text, and hides nothing: also tabs, line ends, and spaces that have a width. */
+const ORDINARY_OR_INVISIBLE = new RegExp(
+  String.raw`(${EMOJI}|(?<=${JOINING})[\u200c\u200d](?=${JOINING})|[\t\n\u00a0\u2002-\u2009\u202f\u3000])|${INVISIBLE.source}`,
+  'gu',
+);
 const HEX_ROW_BYTES = 16;
 /** How much of a long key is shown in a list, and in a heading. */
 const SHORT_KEY_BYTES = 200;
@@ -50,6 +64,10 @@ export const escapeInvisible = (text: string): string =>
   text.replace(INVISIBLE, (character) =>
     /[\t\n]/.test(character) ? character : escapeBytes(fromText(character)),
   );
+
+/** Like `escapeInvisible`, but leaves ordinary text alone. Two texts may then look alike, so it is not for names. */
+export const escapeHidden = (text: string): string =>
+  text.replace(ORDINARY_OR_INVISIBLE, (match, ordinary?: string) => ordinary ?? escapeBytes(fromText(match)));
 
 /** Formats a key as one line, which `parseKey` reads back. Different keys never give the same text. */
 export function formatKey(key: Bytes): string {

@@ -3,7 +3,8 @@
  * own line. Binary values are compared as hex dumps. Values may be hostile, so the work and the result have limits.
  */
 import { diffArrays } from 'diff';
-import { dumpLine, escapeInvisible, toText, type Bytes } from './bytes.js';
+import { dumpLine, EMOJI, escapeHidden, escapeInvisible, toText, type Bytes } from './bytes.js';
+import { detectLineEnd, withLineEnd } from './line-ends.js';
 import { detectFormats, indentJson, type Format } from './value-format.js';
 
 const VALUE_BYTES_MAX = 128 * 1024;
@@ -15,7 +16,7 @@ const CHANGED_LINES_MAX = 30;
 const PART_END_LENGTH = 60;
 const DUMP_LINE_BYTES = 8;
 /** Matches a word or another character. It divides long words, so that a change inside base64 shows too. */
-const WORD = /[\p{L}\p{M}\p{N}]{1,32}|./gsu;
+const WORD = new RegExp(String.raw`${EMOJI}|[\p{L}\p{M}\p{N}\u200c\u200d]{1,32}|.`, 'gsu');
 
 export interface Line {
   readonly kind: 'removed' | 'added' | 'context';
@@ -60,7 +61,11 @@ export function compareValues(before: Bytes, after: Bytes): Difference {
 function compareLines(before: Bytes, after: Bytes): readonly ComparedLine[] | null {
   const formats = [before, after].map((value) => detectFormats(value)[0]);
   const format = (['hex', 'text'] as const).find((each) => formats.includes(each)) ?? 'json';
-  const blocks = diffArrays(toLines(before, format), toLines(after, format), {
+  // A CR shows only if the line ends differ.
+  const isCrlf = (value: Bytes): boolean => detectLineEnd(value) === '\r\n' || !/[\r\n]/.test(value);
+  const hidesCr = format === 'text' && isCrlf(before) && isCrlf(after);
+  const linesOf = (value: Bytes): string[] => toLines(hidesCr ? withLineEnd(value, '\n') : value, format);
+  const blocks = diffArrays(linesOf(before), linesOf(after), {
     maxEditLength: LINE_EDITS_MAX,
   });
   if (blocks === undefined) return null;
@@ -117,12 +122,14 @@ function compareWords({ text, counterpart }: ComparedLine): Line['parts'] {
   if (blocks === undefined) return whole;
   return blocks
     .filter(({ removed }) => !removed)
-    .map(({ added, value }) => ({ text: formatPart(value.join('')), isChanged: added }));
+    .map(({ added, value }) => ({ text: formatPart(value.join(''), added), isChanged: added }));
 }
 
-function formatPart(text: string): string {
-  if (text.length <= 3 * PART_END_LENGTH) return escapeInvisible(text);
+function formatPart(text: string, isChanged = false): string {
+  // If one kind of space replaces another, only the escape shows the change.
+  const escape = isChanged && text.trim() === '' ? escapeInvisible : escapeHidden;
+  if (text.length <= 3 * PART_END_LENGTH) return escape(text);
   const ends = `${text.slice(0, PART_END_LENGTH)} … ${text.slice(-PART_END_LENGTH)}`;
   // The cuts must not leave half of a surrogate pair.
-  return escapeInvisible(ends.replace(/\p{Surrogate}/gu, ''));
+  return escape(ends.replace(/\p{Surrogate}/gu, ''));
 }

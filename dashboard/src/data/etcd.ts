@@ -21,7 +21,7 @@ import {
 import { SILENCE_MS, watchBriefly, type WatchUpdate } from './short-watch.js';
 
 const PERMISSION_DENIED = 7;
-const PERMISSIONS_TTL_MS = 10_000;
+export const PERMISSIONS_TTL_MS = 10_000;
 /** Longer keys would make the request for the stamps too large. Their revisions are shown without a user. */
 const STAMP_KEY_BYTES_MAX = 8_192;
 const CALL_TIMEOUT_MS = 10_000;
@@ -174,10 +174,19 @@ export class Etcd implements KeyStore {
     return [...new Set(whole.map(({ from }) => from))].sort();
   }
 
-  async #loadPermissions(): Promise<void> {
+  /** Resolves with null without a login. */
+  async writableRanges(): Promise<readonly KeyRange[] | null> {
+    if (this.#api.login.peek() === null) return null;
+    return (await this.#readPermissions()).filter(({ type }) => type !== 'READ');
+  }
+
+  async #readPermissions(): Promise<readonly Permission[]> {
     const roles = await this.userRoles(this.#api.login.peek()?.name ?? '');
-    const permissions = await Promise.all(roles.map((role) => this.rolePermissions(role)));
-    this.#readableRanges = permissions.flat().filter(({ type }) => type !== 'WRITE');
+    return (await Promise.all(roles.map((role) => this.rolePermissions(role)))).flat();
+  }
+
+  async #loadPermissions(): Promise<void> {
+    this.#readableRanges = (await this.#readPermissions()).filter(({ type }) => type !== 'WRITE');
     this.#permissionsExpireAt = performance.now() + PERMISSIONS_TTL_MS;
   }
 

@@ -101,3 +101,10 @@ export function intersectRanges(
   }
   return parts;
 }
+
+/** Whether each key of `range` lies in one of `allowed`. */
+export function isCovered(range: KeyRange, allowed: readonly KeyRange[]): boolean {
+  const parts = intersectRanges(range, allowed);
+  const hasNoHole = parts.every(({ from }, at) => from === (parts[at - 1]?.to ?? range.from));
+  return hasNoHole && parts.at(-1)?.to === range.to;
+}

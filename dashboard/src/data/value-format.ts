@@ -2,7 +2,7 @@
  * Chooses whether the data browser shows a value as JSON, as text or as a hex dump, and divides it into lines. A value
  * may have megabytes of hostile content, so each step has a limit.
  */
-import { escapeInvisible, toHex, toText, type Bytes } from './bytes.js';
+import { escapeHidden, toHex, toText, type Bytes } from './bytes.js';
 
 export type Format = 'json' | 'text' | 'hex';
 
@@ -84,5 +84,5 @@ export function formatShortValue(value: Bytes): string {
     return toHex(value.slice(0, SHORT_HEX_BYTES)) + (value.length > SHORT_HEX_BYTES ? '…' : '');
   // The cut must not leave half of a surrogate pair.
   const head = text.slice(0, SHORT_TEXT_LENGTH).replace(/\p{Surrogate}$/u, '');
-  return escapeInvisible(head.replace(/\r?\n[\t ]*/g, '↵')) + (head === text ? '' : '…');
+  return escapeHidden(head.replace(/\r?\n[\t ]*/g, '↵')) + (head === text ? '' : '…');
 }

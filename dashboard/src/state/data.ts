@@ -4,6 +4,7 @@
  */
 import { computed, effect, signal } from '@preact/signals';
 import type { Bytes } from '../data/bytes.js';
+import { isCovered, type KeyRange } from '../data/key-store.js';
 import type { Expansion } from '../data/rows.js';
 import { LiveSource } from '../sources/live-source.js';
 import { parseKeyAddress } from './key-address.js';
@@ -45,6 +46,12 @@ export const writer = computed(() =>
   live.value?.dataReadOnlyReason === null ? live.value.store : null,
 );
 
+/** What the user's roles allow to write, or null if no limit is known. The cluster still checks each write. */
+export const writableRanges = signal<readonly KeyRange[] | null>(null);
+
+export const mayWrite = (range: KeyRange): boolean =>
+  writableRanges.value === null || isCovered(range, writableRanges.value);
+
 export function showKey(key: Bytes | null): void {
   tab.value = 'keys';
   newKeyPrefix.value = null;
@@ -62,6 +69,7 @@ effect(() => {
   expansion.value = COLLAPSED;
   searchInput.value = '';
   showsValues.value = false;
+  writableRanges.value = null;
   // The key in the address stays open, so that a link works after a login.
   showKey(live.peek() === null ? null : parseKeyAddress(location.hash));
 });

@@ -384,4 +384,9 @@ export const DATA_TEXTS = {
   "restore with this time": ["restaurar con este tiempo", "restaurer avec cette durée"],
   "The older history is compacted, so earlier changes of this key are unknown.": ["El historial antiguo está compactado, así que se desconocen los cambios anteriores de esta clave.", "L’historique ancien est compacté : les changements antérieurs de cette clé sont donc inconnus."],
   "Undo leaves out keys with a lease or a time to live. Open such a key to see its history.": ["Deshacer omite las claves con concesión o tiempo de vida. Abra una de ellas para ver su historial.", "L’annulation ignore les clés avec un bail ou une durée de vie. Ouvrez une telle clé pour voir son historique."],
+  "No further difference, up to the last key.": ["No hay más diferencias, hasta la última clave.", "Aucune autre différence, jusqu’à la dernière clé."],
+  "Differences on this page: {count}.": ["Diferencias en esta página: {count}.", "Différences sur cette page : {count}."],
+  "The nodes agree on these keys.": ["Los nodos coinciden en estas claves.", "Les nœuds concordent sur ces clés."],
+  "The nodes that answer agree on these keys.": ["Los nodos que responden coinciden en estas claves.", "Les nœuds qui répondent concordent sur ces clés."],
+  "The user {user} may not write here.": ["El usuario {user} no puede escribir aquí.", "L’utilisateur {user} ne peut pas écrire ici."],
 } as const;

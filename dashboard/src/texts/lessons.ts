@@ -166,7 +166,6 @@ export const LESSON_TEXTS = {
     'ouvrir un enregistrement, ou une leçon',
   ],
   open: ['abrir', 'ouvrir'],
-  Keyboard: ['Teclado', 'Clavier'],
   Symbols: ['Símbolos', 'Symboles'],
   'Logs: a dashed cell is a missing entry. A narrow cell or ∗ is an internal entry.': [
     'Entradas del registro: con borde discontinuo, falta; estrecha o con ∗, no la escribió ningún usuario.',
@@ -292,4 +291,5 @@ export const LESSON_TEXTS = {
   jitter: ['variación', 'gigue'],
   loss: ['pérdida', 'perte'],
   'election timeout': ['plazo de elección', 'délai d’élection'],
+  "Language and keyboard": ["Idioma y teclado", "Langue et clavier"],
 } as const;

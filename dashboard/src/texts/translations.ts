@@ -13,10 +13,26 @@ import { SINGULARS, type Unit } from './units.js';
 
 export const language = signal<Language>('en');
 
-/** Chooses the language of the browser, if the dashboard has it. */
+const LANGUAGE_KEY = 'relevo-language';
+
+/** Takes the user's last choice, or else the language of the browser, if the dashboard has it. */
 export function detectLanguage(): void {
-  const [preferred] = navigator.language.split('-');
+  let [preferred] = navigator.language.split('-');
+  try {
+    preferred = localStorage.getItem(LANGUAGE_KEY) ?? preferred;
+  } catch {
+    // The browser's settings forbid storage.
+  }
   language.value = LANGUAGES.find((each) => each === preferred) ?? 'en';
+}
+
+export function chooseLanguage(chosen: Language): void {
+  language.value = chosen;
+  try {
+    localStorage.setItem(LANGUAGE_KEY, chosen);
+  } catch {
+    // Without storage, the choice lasts until a reload.
+  }
 }
 
 const TEXTS = { ...CLUSTER_TEXTS, ...DATA_TEXTS, ...LESSON_TEXTS };

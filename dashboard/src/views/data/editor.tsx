@@ -3,7 +3,7 @@
  * change that the user has not seen.
  */
 import type { ComponentChildren } from 'preact';
-import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import {
   escapeInvisible,
   formatKey,
@@ -15,15 +15,15 @@ import {
   type Bytes,
 } from '../../data/bytes.js';
 import type { Etcd } from '../../data/etcd.js';
-import type { Pair } from '../../data/key-store.js';
+import { singleKey, type Pair } from '../../data/key-store.js';
 import { Refusal } from '../../sources/proxy-api.js';
-import { newKeyPrefix, writeCount, showKey } from '../../state/data.js';
+import { mayWrite, newKeyPrefix, writeCount, showKey } from '../../state/data.js';
 import { showToast } from '../../state/store.js';
 import { NEW_KEY, setUnsavedEdit, unsavedEdits } from '../../state/unsaved-edits.js';
 import { t } from '../../texts/translations.js';
 import { DraftField, toBytes, toDraft } from './draft-field.js';
 import { KEEP, LifetimeField, LifetimeWarning, toLifetime } from './lifetime.js';
-import { ErrorNotice } from './login.js';
+import { ErrorNotice, ReadOnlyNote } from './login.js';
 
 const OWN_SAVE_TEXT = 'This key has changed, perhaps by your own save that got no answer.';
 
@@ -52,6 +52,15 @@ export function Editor({ etcd, target, onClose }: Props) {
   const { key, value } = edit;
   const current = target.kind === 'new' ? null : target.current;
   const lifetime = toLifetime(edit.lifetime, current);
+
+  // The button that opened the form has gone, or lies far from it. A resumed edit may have set the focus itself.
+  const form = useRef<HTMLFormElement>(null);
+  useLayoutEffect(() => {
+    if (form.current === null || form.current.contains(document.activeElement)) return;
+    const field = form.current.querySelector<HTMLTextAreaElement>('.field input, textarea');
+    (field ?? form.current.querySelector('input'))?.focus();
+    field?.setSelectionRange(field.value.length, field.value.length);
+  }, []);
 
   const close = (): void => {
     setUnsavedEdit(edit.id, null);
@@ -92,7 +101,8 @@ export function Editor({ etcd, target, onClose }: Props) {
     writeCount.value += 1;
   };
 
-  const canSave = key !== '' && value !== null && lifetime !== null && !isSaving;
+  const isForbidden = key !== '' && !mayWrite(singleKey(key));
+  const canSave = key !== '' && !isForbidden && value !== null && lifetime !== null && !isSaving;
   // While saving, the new revision may come from this very write, so it is not a conflict.
   const hasConflict =
     target.kind === 'existing' &&
@@ -101,6 +111,7 @@ export function Editor({ etcd, target, onClose }: Props) {
 
   return (
     <form
+      ref={form}
       class="editor"
       onSubmit={(event) => {
         event.preventDefault();
@@ -124,6 +135,7 @@ export function Editor({ etcd, target, onClose }: Props) {
         </h2>
       )}
       {target.kind === 'new' && <RealName typedKey={edit.typedKey} />}
+      {isForbidden && <ReadOnlyNote />}
       <DraftField
         draft={edit.draft}
         value={value}

@@ -1,6 +1,6 @@
 /** The tab Files of the data browser. It shows the text files of a node's data directory, one part at a time. */
 import { useMemo, useState } from 'preact/hooks';
-import { escapeInvisible } from '../../data/bytes.js';
+import { escapeHidden } from '../../data/bytes.js';
 import { splitLines } from '../../data/value-format.js';
 import { NO_NODE, type FilePart, type Place } from '../../sources/source.js';
 import { hidesLiveValues, live } from '../../state/data.js';
@@ -141,7 +141,7 @@ function Lines({ text, startsAtEnd }: { text: string; startsAtEnd: boolean }) {
   const lines = useMemo(() => splitLines(text.replace(/\n$/, '')), [text]);
   return (
     <LongList class="code" count={lines.length} rowHeight={LINE_HEIGHT} label={t('contents')} startsAtEnd={startsAtEnd}>
-      {(index) => escapeInvisible(lines[index] ?? '')}
+      {(index) => escapeHidden(lines[index] ?? '')}
     </LongList>
   );
 }

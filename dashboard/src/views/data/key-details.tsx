@@ -14,7 +14,7 @@ import {
   type KeyStore,
   type Pair,
 } from '../../data/key-store.js';
-import { live, showKey, writer } from '../../state/data.js';
+import { live, mayWrite, showKey, writer } from '../../state/data.js';
 import { NO_REFRESH, useReading } from '../../state/reading.js';
 import { unsavedEdits } from '../../state/unsaved-edits.js';
 import { language, t } from '../../texts/translations.js';
@@ -24,6 +24,7 @@ import { Editor } from './editor.js';
 import { deadlineOf, isDeadline } from '#core/api/reserved.js';
 import { LeaseTime } from './lists.js';
 import { isLock, LockQueue } from './locks.js';
+import { ReadOnlyNote } from './login.js';
 import { Shown } from './shown.js';
 import { Value } from './value.js';
 import { Versions, VersionsAfter, type KeyState } from './versions.js';
@@ -70,6 +71,7 @@ export function KeyDetails({ store, name }: Props) {
       />
     );
   }
+  const isWritable = mayWrite(singleKey(name));
   const past = chosen?.modRevision === pair?.modRevision ? null : chosen;
   return (
     <>
@@ -85,7 +87,7 @@ export function KeyDetails({ store, name }: Props) {
         <h2 class="key-name">
           <bdi>{formatShortKey(name, TITLE_KEY_BYTES)}</bdi>
         </h2>
-        {etcd !== null && pair !== null && past === null && !isSuperseded && (
+        {etcd !== null && isWritable && pair !== null && past === null && !isSuperseded && (
           <span class="buttons">
             <button type="button" onClick={() => setForm({ kind: 'edit', original: pair })}>
               {t('edit')}
@@ -96,6 +98,7 @@ export function KeyDetails({ store, name }: Props) {
           </span>
         )}
       </div>
+      {!isWritable && <ReadOnlyNote />}
       <Shown reading={reading}>
         {(state) => (
           <>

@@ -3,15 +3,18 @@
  * If no key begins with the user's input, it shows the keys that contain it. Its right half is the selected key.
  */
 import { useEffect, useState } from 'preact/hooks';
-import { formatShortKey, parseKey, type Bytes } from '../../data/bytes.js';
+import { endOfPrefix, formatShortKey, parseKey, type Bytes } from '../../data/bytes.js';
+import { PERMISSIONS_TTL_MS } from '../../data/etcd.js';
 import type { KeyStore } from '../../data/key-store.js';
 import { readRows, type Row, type Rows } from '../../data/rows.js';
 import {
   expansion,
   live,
+  mayWrite,
   newKeyPrefix,
   selectedKey,
   searchInput,
+  writableRanges,
   writer,
 } from '../../state/data.js';
 import { useReading } from '../../state/reading.js';
@@ -24,7 +27,7 @@ import { Editor } from './editor.js';
 import { KeyDetails } from './key-details.js';
 import { ColumnHeadings, KeyRow, type Style } from './key-row.js';
 import { scanKeys, type Scan } from './key-search.js';
-import { LoginGate } from './login.js';
+import { LoginGate, ReadOnlyNote } from './login.js';
 import { Shown } from './shown.js';
 
 const ROW_HEIGHT = 32;
@@ -36,6 +39,10 @@ const INDENTS_MAX = 8;
 const RESCAN_MS = 2_000;
 
 export function Keys({ store }: { store: KeyStore }) {
+  useReading({ subject: [], everyMs: PERMISSIONS_TTL_MS }, async ({ signal }) => {
+    const ranges = await writer.value?.writableRanges().catch(() => null);
+    if (!signal.aborted) writableRanges.value = ranges ?? null;
+  });
   const searchText = useDebounced(searchInput.value);
   const tree = useReading<Rows>(
     { subject: [searchText], extent: [expansion.value] },
@@ -98,7 +105,7 @@ function Toolbar() {
         value={searchInput.value}
         onInput={(event) => (searchInput.value = event.currentTarget.value)}
       />
-      {writer.value !== null && (
+      {writer.value !== null && writableRanges.value?.length !== 0 && (
         <button
           type="button"
           class="accent"
@@ -131,6 +138,7 @@ function Details({ store }: { store: KeyStore }) {
     <div class="empty">
       <p>{t('Choose a key to see its value and its history.')}</p>
       {readOnlyReason !== null && <p class="note">{readOnlyReason}</p>}
+      {writableRanges.value?.length === 0 && <ReadOnlyNote />}
     </div>
   );
 }
@@ -208,7 +216,7 @@ function TreeRow({
         <Icon name={row.isOpen ? 'down' : 'right'} />
         <bdi>{name}</bdi> <span class="count">{formatNumber(row.count)}</span>
       </button>
-      {onDelete && (
+      {onDelete && mayWrite({ from: row.key, to: endOfPrefix(row.key) }) && (
         <button
           type="button"
           class="side"

@@ -42,6 +42,12 @@ export function ErrorNotice({ error }: { error: unknown }) {
   );
 }
 
+/** Says in advance what the cluster would answer to a write. */
+export function ReadOnlyNote() {
+  const user = live.value?.api.login.value?.name ?? '';
+  return <p class="notice read-only">{t('The user {user} may not write here.', { user })}</p>;
+}
+
 /** etcd's API identifies these two errors by their fixed texts. */
 export function explainError(error: unknown): string {
   const text = errorMessage(error);

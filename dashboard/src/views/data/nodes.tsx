@@ -1,6 +1,6 @@
 /** The tab Replicas of the data browser. It compares the revision of each key on all nodes, which etcd's API cannot. */
 import { computed } from '@preact/signals';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { formatShortKey, type Bytes } from '../../data/bytes.js';
 import { compareReplicas, type Comparison } from '../../data/replicas.js';
 import { showKey } from '../../state/data.js';
@@ -19,6 +19,12 @@ interface Page {
   readonly from: Bytes;
   /** The number of keys on the earlier pages. */
   readonly skipped: number;
+}
+
+/** The search for the next difference. It continues after the key that it has found last. */
+interface Search {
+  readonly state: 'idle' | 'seeking' | 'ended';
+  readonly found: Bytes | null;
 }
 
 const FIRST_PAGE: Page = { from: '', skipped: 0 };
@@ -55,50 +61,46 @@ function ReplicaPages({ prefix }: { prefix: string }) {
   const turnPage = (): void =>
     setPages([...pages, { from: next ?? '', skipped: skipped + rows.length }]);
 
-  const [isSeeking, setIsSeeking] = useState(false);
+  const turnBack = (): void => setPages(pages.slice(0, -1));
+
+  const [search, setSearch] = useState<Search>({ state: 'idle', found: null });
+  const isSeeking = search.state === 'seeking';
   useEffect(() => {
-    if (!isSeeking || reading.state === 'loading') return;
-    if (next === null || rows.some(({ differs }) => differs)) setIsSeeking(false);
+    if (reading.state === 'loading') return;
+    if (!isSeeking) {
+      // The keys of this page were deleted.
+      if (reading.value?.rows.length === 0 && pages.length > 0) turnBack();
+      return;
+    }
+    const found = rows.find(({ key, differs }) => differs && key > (search.found ?? ''))?.key;
+    if (found !== undefined || reading.state !== 'current') setSearch({ state: 'idle', found: found ?? null });
+    else if (next === null) setSearch({ state: 'ended', found: null });
     else turnPage();
-  }, [reading.value, reading.state]);
-  const toggleSeeking = (): void => {
-    if (!isSeeking) turnPage();
-    setIsSeeking(!isSeeking);
+  }, [reading.value, reading.state, isSeeking]);
+  const leaveFor = (turn: () => void) => (): void => {
+    setSearch({ state: 'idle', found: null });
+    turn();
   };
 
   return (
     <>
-      {(pages.length > 0 || next !== null) && (
+      {(pages.length > 0 || next !== null || rows.some(({ differs }) => differs)) && (
         <div class="toolbar">
-          <button
-            type="button"
-            aria-label={t('previous page')}
-            disabled={pages.length === 0 || isSeeking}
-            onClick={() => setPages(pages.slice(0, -1))}
-          >
+          <button type="button" aria-label={t('previous page')} disabled={pages.length === 0 || isSeeking} onClick={leaveFor(turnBack)}>
             <Icon name="left" />
           </button>
           <span>{t('page {page}', { page: pages.length + 1 })}</span>
-          <button
-            type="button"
-            aria-label={t('next page')}
-            disabled={next === null || isSeeking}
-            onClick={turnPage}
-          >
+          <button type="button" aria-label={t('next page')} disabled={next === null || isSeeking} onClick={leaveFor(turnPage)}>
             <Icon name="right" />
           </button>
-          <button
-            type="button"
-            class="text"
-            disabled={next === null && !isSeeking}
-            onClick={toggleSeeking}
-          >
+          <button type="button" class="text" onClick={() => setSearch({ ...search, state: isSeeking ? 'idle' : 'seeking' })}>
             {isSeeking ? t('cancel') : t('find the next difference')}
           </button>
+          <span role="status">{search.state === 'ended' && t('No further difference, up to the last key.')}</span>
         </div>
       )}
       <Shown reading={reading}>
-        {(comparison) => <ReplicaTable comparison={comparison} skipped={skipped} />}
+        {(comparison) => <ReplicaTable comparison={comparison} skipped={skipped} found={search.found} />}
       </Shown>
     </>
   );
@@ -124,13 +126,26 @@ async function readReplicas(prefix: string, from: Bytes): Promise<Comparison> {
   );
 }
 
+function describeAgreement(rows: Comparison['rows']): string {
+  const revisions = rows[0]?.revisions ?? [];
+  const answers = revisions.filter((each) => each !== null).length;
+  const count = rows.filter(({ differs }) => differs).length;
+  if (count > 0) return t('Differences on this page: {count}.', { count });
+  if (answers < 2) return '';
+  return t(answers === revisions.length ? 'The nodes agree on these keys.' : 'The nodes that answer agree on these keys.');
+}
+
 function ReplicaTable({
   comparison: { rows, count },
   skipped,
+  found,
 }: {
   comparison: Comparison;
   skipped: number;
+  found: Bytes | null;
 }) {
+  const body = useRef<HTMLTableSectionElement>(null);
+  useEffect(() => void body.current?.querySelector('[aria-current=true]')?.scrollIntoView({ block: 'center' }), [found]);
   return (
     <>
       <p class="summary">
@@ -140,7 +155,8 @@ function ReplicaTable({
             shown: rows.length,
             keys: formatKeyCount(skipped + count),
           },
-        )}
+        )}{' '}
+        <b>{describeAgreement(rows)}</b>
       </p>
       <div class="scroll" tabIndex={0} role="region" aria-label={t('keys by node')}>
         <table class="replicas">
@@ -154,9 +170,9 @@ function ReplicaTable({
               ))}
             </tr>
           </thead>
-          <tbody>
+          <tbody ref={body}>
             {rows.map(({ key, revisions, differs }) => (
-              <tr key={key} class={differs ? 'differs' : ''}>
+              <tr key={key} class={differs ? 'differs' : ''} aria-current={key === found}>
                 <th scope="row">
                   <button type="button" class="text mono" onClick={() => showKey(key)}>
                     <bdi>{formatShortKey(key)}</bdi>

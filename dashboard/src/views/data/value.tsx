@@ -3,7 +3,8 @@
  * value may have megabytes, so only the lines in view are drawn.
  */
 import { useMemo, useState } from 'preact/hooks';
-import { dumpLine, escapeInvisible, toArray, toHex, toText, type Bytes } from '../../data/bytes.js';
+import { dumpLine, escapeHidden, toArray, toHex, toText, type Bytes } from '../../data/bytes.js';
+import { detectLineEnd, withLineEnd } from '../../data/line-ends.js';
 import { detectFormats, indentJson, splitLines, type Format } from '../../data/value-format.js';
 import { showToast } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
@@ -26,9 +27,11 @@ export function Value({ name, value }: { name: Bytes; value: Bytes }) {
   const formats = useMemo(() => detectFormats(value), [value]);
   const [chosen, setChosen] = useState<Format | null>(null);
   const format = formats.find((each) => each === chosen) ?? formats[0];
+  // Only a mix of line ends shows each CR.
+  const isCrlf = useMemo(() => format !== 'hex' && detectLineEnd(value) === '\r\n', [value, format]);
   const lines = useMemo(() => {
     if (format === 'hex') return null;
-    const text = toText(value) ?? '';
+    const text = toText(isCrlf ? withLineEnd(value, '\n') : value) ?? '';
     return splitLines(format === 'json' ? indentJson(text) : text);
   }, [value, format]);
   const [container, width] = useSize<HTMLDivElement>();
@@ -49,7 +52,7 @@ export function Value({ name, value }: { name: Bytes; value: Bytes }) {
             </button>
           ))}
         </span>
-        <span class="note grows">{formatBytes(value.length)}</span>
+        <span class="note grows">{formatBytes(value.length)}{isCrlf && ' · CRLF'}</span>
         {isSecureContext && (
           <button type="button" class="text" onClick={() => void copy(value, format)}>
             {t('copy')}
@@ -68,7 +71,7 @@ export function Value({ name, value }: { name: Bytes; value: Bytes }) {
       >
         {(index) => {
           if (lines === null) return dumpLine(value, index, bytesPerRow);
-          const line = escapeInvisible(lines[index] ?? '');
+          const line = escapeHidden(lines[index] ?? '');
           return format === 'json' ? highlightJson(line) : line;
         }}
       </LongList>

@@ -5,8 +5,8 @@ import type { Bytes } from '../../data/bytes.js';
 import { hasExpired } from '../../data/changes.js';
 import type { Etcd, Lifetime, Stamp } from '../../data/etcd.js';
 import type { Version } from '../../data/history.js';
-import { NO_LEASE, readValue, type Pair } from '../../data/key-store.js';
-import { writeCount, writer } from '../../state/data.js';
+import { NO_LEASE, readValue, singleKey, type Pair } from '../../data/key-store.js';
+import { mayWrite, writeCount, writer } from '../../state/data.js';
 import { showToast } from '../../state/store.js';
 import type { LifetimeChoice } from '../../state/unsaved-edits.js';
 import { language, t } from '../../texts/translations.js';
@@ -42,7 +42,7 @@ export function VersionRow(props: Props) {
   const { row, before, newest, isSelected, onChoose } = props;
   const { version, stamp } = row;
   const isNewest = version.modRevision === newest?.modRevision;
-  const etcd = writer.value;
+  const etcd = mayWrite(singleKey(props.name)) ? writer.value : null;
   return (
     <li aria-current={isSelected}>
       <div class="when">

@@ -2,16 +2,16 @@
  * The Lessons view, in which the user chooses a language and a lesson, or starts an empty playground. The lessons are
  * the scenarios that also run as tests. lesson-view.tsx guides the user through the chosen one.
  */
-import { COURSE, DEEPER_LESSONS, LANGUAGES } from '#simulator/scenarios/index.js';
+import { COURSE, DEEPER_LESSONS } from '#simulator/scenarios/index.js';
 import { openPlayground, startLesson } from '../../state/commands.js';
 import { findBuiltIn, lessons, loadLessons, type LessonSource } from '../../state/lessons.js';
 import { NO_REFRESH, useReading } from '../../state/reading.js';
 import { STANDARD_START, view } from '../../state/store.js';
 import { language, t } from '../../texts/translations.js';
 import { Shown } from '../data/shown.js';
+import { Languages } from '../widgets/languages.js';
 
 const CLUSTER_SIZES = [1, 3, 4, 5, 7];
-const LANGUAGE_NAMES = { en: 'English', es: 'Español', fr: 'Français' } as const;
 
 export function Lessons() {
   const builtIn = useReading({ subject: [], everyMs: NO_REFRESH }, loadLessons);
@@ -80,24 +80,6 @@ function Course() {
         ))}
       </ol>
     </section>
-  );
-}
-
-function Languages() {
-  return (
-    <span class="choice" role="group" aria-label={t('language')}>
-      {LANGUAGES.map((each) => (
-        <button
-          key={each}
-          type="button"
-          lang={each}
-          aria-pressed={language.value === each}
-          onClick={() => (language.value = each)}
-        >
-          {LANGUAGE_NAMES[each]}
-        </button>
-      ))}
-    </span>
   );
 }
 

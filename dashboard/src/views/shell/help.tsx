@@ -1,15 +1,17 @@
-/** The help dialog, which the key `?` opens. It lists the shortcuts of the view behind it, and explains the symbols. */
+/** The help dialog, which the key `?` opens. It has the languages, the shortcuts of the view, and the symbols. */
 import { offeredShortcuts } from '../../shortcuts.js';
 import { isHelpOpen } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { Dialog } from '../widgets/dialog.js';
+import { Languages } from '../widgets/languages.js';
 
 export function Help() {
   if (!isHelpOpen.value) return null;
   const close = (): void => void (isHelpOpen.value = false);
   const shortcuts = offeredShortcuts();
   return (
-    <Dialog title={t('Keyboard')} onClose={close}>
+    <Dialog title={t('Language and keyboard')} onClose={close}>
+      <Languages />
       <dl class="shortcuts">
         {shortcuts.map(({ keys, label = keys[0], description }) => (
           <div key={label}>

@@ -8,7 +8,7 @@
  */
 import type { ProxyStatus, RouteStatus } from '#proto/generated/relevo/v1/status.js';
 import { findCurrentHold } from '#dashboard/src/state/elections.js';
-import { frame, nodeName, timeline } from '#dashboard/src/state/store.js';
+import { frame, names, nodeName, timeline } from '#dashboard/src/state/store.js';
 import { counted, formatNumber, t, type Text } from '#dashboard/src/texts/translations.js';
 import { formatMs } from '../../formats.js';
 import { shortName } from '../../labels.js';
@@ -48,8 +48,10 @@ function labelHealth(route: RouteStatus | undefined): HealthLabel {
 }
 
 /** The description for screen readers. */
-export function describeProxy({ name, routes, queued }: ProxyStatus): string {
-  const rows = routes.map((route) => {
+export function describeProxy({ name, up, routes, queued }: ProxyStatus): string {
+  if (!up) return `${name}: ${t('unknown')}`;
+  // The playground's proxy also has routes to nodes that may be added later.
+  const rows = routes.filter(({ node }) => names.value.has(node)).map((route) => {
     const counts = KINDS.map((kind) => counted(route[kind], kind)).join(', ');
     return `${nodeName(route.node)} ${t(labelHealth(route)[0])}, ${counts}`;
   });

@@ -67,7 +67,8 @@ async function readBackwards(read: ReadPiece, before: number): Promise<FilePart>
     const start = offset === 0 ? 0 : data.indexOf(LINE_END) + 1 || data.length;
     // A last line without its end is really torn, unless the file has grown meanwhile.
     const end = before === bytes ? data.length : data.lastIndexOf(LINE_END) + 1;
-    if (start < end || offset === 0) return toPart(data.subarray(start, end), offset + start, bytes);
+    if (start < end || offset === 0)
+      return toPart(data.subarray(start, end), offset + start, bytes);
     if (length >= LINE_BYTES_MAX) return toPart(data, offset, bytes);
   }
 }

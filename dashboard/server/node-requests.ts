@@ -106,22 +106,25 @@ export class NodeRequests {
     if (supervisor !== null && (state === 'down' || state === 'paused')) {
       // The supervisor (`npm start`) reads the files of a stopped node, but checks no rights itself.
       if (!this.#login.knowsAuthState)
-        throw new Error('no node has answered since this proxy started, so your rights are unknown');
+        throw new Error(
+          'no node has answered since this proxy started, so your rights are unknown',
+        );
       if (path === '') return supervisor.listFiles(node);
       return readPart((offset, length) => supervisor.readFile(node, path, offset, length), place);
     }
 
     return this.#createClient(request).withObserver(node, async (observer) => {
       if (path === '') return observer.listFiles();
-      return readPart((offset, bytesMax) => observer.readFile({ path, offset, bytesMax }), place).catch(
-        (error: unknown) => {
-          // This is no failure: a running node deletes old files with each snapshot, also just
-          // after it has listed them.
-          if ((error as Error).cause === grpcStatus.NOT_FOUND && allowedPath(path) !== null)
-            return null;
-          throw error;
-        },
-      );
+      return readPart(
+        (offset, bytesMax) => observer.readFile({ path, offset, bytesMax }),
+        place,
+      ).catch((error: unknown) => {
+        // This is no failure: a running node deletes old files with each snapshot, also just
+        // after it has listed them.
+        if ((error as Error).cause === grpcStatus.NOT_FOUND && allowedPath(path) !== null)
+          return null;
+        throw error;
+      });
     });
   }
 

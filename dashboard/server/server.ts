@@ -131,7 +131,10 @@ export class DashboardServer implements Dashboard {
         access: 'read',
         callsNodes: true,
         answer: ({ request, response, url }, node, path) =>
-          sendResult(response, this.#nodeRequests.readFiles(request, Number(node), path.join('/'), url.searchParams)),
+          sendResult(
+            response,
+            this.#nodeRequests.readFiles(request, Number(node), path.join('/'), url.searchParams),
+          ),
       },
       action: {
         access: 'write',

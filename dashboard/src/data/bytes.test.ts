@@ -76,11 +76,21 @@ test('deep nesting and long lines stay in proportion', () => {
   ]);
 });
 
-test.each(['10\u00a0€\t5\u202f%', '❤️ 👩🏽‍💻 🏳️‍🌈 1️⃣', 'می\u200cخواهم', '東\u3000京'])('ordinary text stays: %s', (text) => {
-  expect(escapeHidden(text)).toBe(text);
-});
+test.each(['10\u00a0€\t5\u202f%', '❤️ 👩🏽‍💻 🏳️‍🌈 1️⃣', 'می\u200cخواهم', '東\u3000京'])(
+  'ordinary text stays: %s',
+  (text) => {
+    expect(escapeHidden(text)).toBe(text);
+  },
+);
 
-test.each(['a\u202eb', 'a\u200db', 'a\ufe0f', '❤️\ufe0f', '❤\u200da', '🏴\u{e0061}\u{e007f}', 'a\rb'])(
-  'what could hide or reorder text is marked: %j',
-  (text) => expect(escapeHidden(text)).toContain('\\x'),
+test.each([
+  'a\u202eb',
+  'a\u200db',
+  'a\ufe0f',
+  '❤️\ufe0f',
+  '❤\u200da',
+  '🏴\u{e0061}\u{e007f}',
+  'a\rb',
+])('what could hide or reorder text is marked: %j', (text) =>
+  expect(escapeHidden(text)).toContain('\\x'),
 );

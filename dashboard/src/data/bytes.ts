@@ -67,7 +67,10 @@ export const escapeInvisible = (text: string): string =>
 
 /** Like `escapeInvisible`, but leaves ordinary text alone. Two texts may then look alike, so it is not for names. */
 export const escapeHidden = (text: string): string =>
-  text.replace(ORDINARY_OR_INVISIBLE, (match, ordinary?: string) => ordinary ?? escapeBytes(fromText(match)));
+  text.replace(
+    ORDINARY_OR_INVISIBLE,
+    (match, ordinary?: string) => ordinary ?? escapeBytes(fromText(match)),
+  );
 
 /** Formats a key as one line, which `parseKey` reads back. Different keys never give the same text. */
 export function formatKey(key: Bytes): string {

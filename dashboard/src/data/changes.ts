@@ -27,7 +27,14 @@ export function addEvents(summaries: RevisionSummary[], events: readonly KeyEven
     let summary = summaries.at(-1);
     if (summary?.revision !== revision) {
       const counts = { deleted: 0, created: 0, changed: 0 };
-      summary = { revision, counts, keys: [], isUndoable: new Map(), hasLease: false, deadlineMs: 0 };
+      summary = {
+        revision,
+        counts,
+        keys: [],
+        isUndoable: new Map(),
+        hasLease: false,
+        deadlineMs: 0,
+      };
       summaries.push(summary);
     }
     summary.counts[ACTIONS[version] ?? 'changed'] += 1;
@@ -35,10 +42,12 @@ export function addEvents(summaries: RevisionSummary[], events: readonly KeyEven
 
     const leaseBefore = previous?.lease ?? NO_LEASE;
     const hasLease = lease !== NO_LEASE || leaseBefore !== NO_LEASE;
-    const differs = version === 1 || (previous !== undefined && (version === 0 || previous.value !== value));
+    const differs =
+      version === 1 || (previous !== undefined && (version === 0 || previous.value !== value));
     if (differs || hasLease) summary.isUndoable.set(key, !hasLease);
     summary.hasLease ||= hasLease;
-    if (version === 0) summary.deadlineMs = Math.max(summary.deadlineMs, deadlineOf(BigInt(leaseBefore)));
+    if (version === 0)
+      summary.deadlineMs = Math.max(summary.deadlineMs, deadlineOf(BigInt(leaseBefore)));
   }
 }
 

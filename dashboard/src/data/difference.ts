@@ -62,9 +62,11 @@ function compareLines(before: Bytes, after: Bytes): readonly ComparedLine[] | nu
   const formats = [before, after].map((value) => detectFormats(value)[0]);
   const format = (['hex', 'text'] as const).find((each) => formats.includes(each)) ?? 'json';
   // A CR shows only if the line ends differ.
-  const isCrlf = (value: Bytes): boolean => detectLineEnd(value) === '\r\n' || !/[\r\n]/.test(value);
+  const isCrlf = (value: Bytes): boolean =>
+    detectLineEnd(value) === '\r\n' || !/[\r\n]/.test(value);
   const hidesCr = format === 'text' && isCrlf(before) && isCrlf(after);
-  const linesOf = (value: Bytes): string[] => toLines(hidesCr ? withLineEnd(value, '\n') : value, format);
+  const linesOf = (value: Bytes): string[] =>
+    toLines(hidesCr ? withLineEnd(value, '\n') : value, format);
   const blocks = diffArrays(linesOf(before), linesOf(after), {
     maxEditLength: LINE_EDITS_MAX,
   });

@@ -46,7 +46,8 @@ async function* readUpdates(response: Response): AsyncGenerator<WatchUpdate> {
 
     for (const line of lines) {
       const { result = {} } = JSON.parse(line) as WatchMessage;
-      for (const { kv, prev_kv } of result.events ?? []) events.push({ ...toPair({ version: '0', ...kv }), previous: prev_kv && toPair(prev_kv) });
+      for (const { kv, prev_kv } of result.events ?? [])
+        events.push({ ...toPair({ version: '0', ...kv }), previous: prev_kv && toPair(prev_kv) });
       // The events of a large revision come in several messages.
       if (result.fragment) continue;
 

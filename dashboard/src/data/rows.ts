@@ -50,13 +50,19 @@ export async function readRows(
     return page;
   };
   // After the keys of a page are deleted, the page before it takes its place.
-  const loadFilledPage = async (folder: Bytes, starts: readonly Bytes[]): Promise<Page & { starts: readonly Bytes[] }> => {
+  const loadFilledPage = async (
+    folder: Bytes,
+    starts: readonly Bytes[],
+  ): Promise<Page & { starts: readonly Bytes[] }> => {
     const page = await loadPage(folder, starts.at(-1) ?? folder);
     const isGone = page.entries.length === 0 && starts.length > 0;
     return isGone ? loadFilledPage(folder, starts.slice(0, -1)) : { ...page, starts };
   };
   const loadRows = async (parent: Bytes, depth: number): Promise<readonly Row[]> => {
-    const { entries, next, starts } = await loadFilledPage(parent, expansion.starts.get(parent) ?? []);
+    const { entries, next, starts } = await loadFilledPage(
+      parent,
+      expansion.starts.get(parent) ?? [],
+    );
     const isOpenByDefault =
       entries.length === 1 && starts.length === 0 && depth < AUTO_OPEN_DEPTH_MAX;
     const rowsByEntry = await Promise.all(

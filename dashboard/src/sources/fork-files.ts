@@ -10,7 +10,10 @@ const ATTEMPTS_MAX = 5;
 type Files = Pick<Source, 'files' | 'readFile'>;
 
 /** Reads each file to its end, or rejects. Only a silent node gets no files, because nobody can read them. */
-export function readNodesForFork(source: Files, { members }: ClusterStatus): Promise<readonly ForkedNode[]> {
+export function readNodesForFork(
+  source: Files,
+  { members }: ClusterStatus,
+): Promise<readonly ForkedNode[]> {
   return Promise.all(
     members.map(async (member): Promise<ForkedNode> => {
       const { node, name, status, state } = member;
@@ -22,13 +25,18 @@ export function readNodesForFork(source: Files, { members }: ClusterStatus): Pro
 }
 
 /** Retries after an error, because a snapshot may have just replaced some of the listed files. */
-async function readDirectory(source: Files, { node, name }: MemberStatus): Promise<ForkedNode['files']> {
+async function readDirectory(
+  source: Files,
+  { node, name }: MemberStatus,
+): Promise<ForkedNode['files']> {
   for (let attempt = 1; ; attempt += 1) {
     const needed = (await source.files(node)).filter(isNeededForRecovery);
     if (needed.reduce((sum, { bytes }) => sum + bytes, 0) > MIB_MAX * 2 ** 20)
       throw new Error(t('the files of {name} have more than {size} MiB', { name, size: MIB_MAX }));
     try {
-      return await Promise.all(needed.map(async ({ path }) => ({ path, text: await readWhole(source, node, path) })));
+      return await Promise.all(
+        needed.map(async ({ path }) => ({ path, text: await readWhole(source, node, path) })),
+      );
     } catch (error) {
       if (attempt === ATTEMPTS_MAX) throw error;
     }

@@ -11,7 +11,8 @@ import { translate } from '../texts/translations.js';
 import type { FromWorker, LessonStep, ToWorker, WorkerRequest } from './messages.js';
 import type {
   ActionAnswer,
-  DataFile, FilePart,
+  DataFile,
+  FilePart,
   Playable,
   ReplicaKeys,
   Script,

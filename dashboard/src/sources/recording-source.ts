@@ -79,7 +79,8 @@ export function openRecording({ frames, lines }: Recording, events: SourceEvents
 function parseEntry(text: string): RecordingEntry | null {
   try {
     const line = JSON.parse(text) as Partial<{ frame: Frame; line: FeedLine }>;
-    if (line.frame === undefined) return typeof line.line?.text === 'string' ? { line: line.line } : null;
+    if (line.frame === undefined)
+      return typeof line.line?.text === 'string' ? { line: line.line } : null;
     const { atMs, members, links, proxies } = line.frame.status;
     const isFrame = typeof atMs === 'number' && [members, links, proxies].every(Array.isArray);
     return isFrame ? { frame: line.frame } : null;

@@ -236,13 +236,17 @@ export async function forkLive(): Promise<void> {
   showToast(t('reading the files of every node …'));
   const files = isUnknown(status)
     ? refuseCopy(t('state unknown'))
-    : await readNodesForFork(live, status).catch((error: unknown) => refuseCopy(errorMessage(error)));
+    : await readNodesForFork(live, status).catch((error: unknown) =>
+        refuseCopy(errorMessage(error)),
+      );
   if (files === null) return;
 
   openPlayground({ start: { ...STANDARD_START, nodes: files.length, files } });
   const names = files.flatMap((each) => (each.files.length === 0 ? each.name : [])).join(', ');
   const done = t('this is now the playground; your actions do not affect the real cluster');
-  showToast(names === '' ? done : `${done}. ${t('No answer, and so an empty disk: {names}', { names })}`);
+  showToast(
+    names === '' ? done : `${done}. ${t('No answer, and so an empty disk: {names}', { names })}`,
+  );
 }
 
 /** Applies an action at the selected time. In the playground's past, this discards everything later. */

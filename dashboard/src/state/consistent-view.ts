@@ -103,7 +103,9 @@ export const hasFailed = ({ state, status }: MemberStatus): boolean =>
 /** Whether some node can reach a majority of the voters that work. */
 export function hasMajority({ members, links }: ClusterStatus): boolean {
   const voters = members.filter(({ status }) => status?.role !== 'learner');
-  const running = voters.filter((each) => each.state === 'up' && !hasFailed(each)).map(({ node }) => node);
+  const running = voters
+    .filter((each) => each.state === 'up' && !hasFailed(each))
+    .map(({ node }) => node);
   const isCut = (one: number, other: number) =>
     links.some(({ from, to, cut }) => cut && from === one && to === other);
   return running.some((one) => {

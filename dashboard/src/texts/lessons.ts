@@ -291,5 +291,5 @@ export const LESSON_TEXTS = {
   jitter: ['variación', 'gigue'],
   loss: ['pérdida', 'perte'],
   'election timeout': ['plazo de elección', 'délai d’élection'],
-  "Language and keyboard": ["Idioma y teclado", "Langue et clavier"],
+  'Language and keyboard': ['Idioma y teclado', 'Langue et clavier'],
 } as const;

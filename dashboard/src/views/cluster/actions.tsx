@@ -8,12 +8,7 @@ import type { ClusterStatus, MemberStatus } from '#proto/generated/relevo/v1/sta
 import type { Action } from '#simulator/playground/index.js';
 import { applyAction } from '../../state/commands.js';
 import { findLeader } from '../../state/consistent-view.js';
-import {
-  controlsNodes,
-  sourceKind,
-  readOnlyReason,
-  selectedNode,
-} from '../../state/store.js';
+import { controlsNodes, sourceKind, readOnlyReason, selectedNode } from '../../state/store.js';
 import { t, type Text } from '../../texts/translations.js';
 import { displayRole } from '../labels.js';
 import { Dialog } from '../widgets/dialog.js';
@@ -122,7 +117,9 @@ function RemoveButton({ member: { node, name }, status }: MemberProps) {
     close();
     void applyAction({ type: 'remove-node', node });
   };
-  const all = status.members.filter((each) => each.node !== node && each.status?.role !== 'learner').length;
+  const all = status.members.filter(
+    (each) => each.node !== node && each.status?.role !== 'learner',
+  ).length;
   return (
     <>
       <button type="button" onClick={() => setIsAsking(true)}>
@@ -130,8 +127,15 @@ function RemoveButton({ member: { node, name }, status }: MemberProps) {
       </button>
       {isAsking && (
         <Dialog title={t('Remove {name} from the cluster?', { name })} onClose={close}>
-          <p>{t('{name} stops, and can never join again. You can only add a new node.', { name })}</p>
-          <p>{t('Each write then needs {majority} of {all} nodes.', { majority: Math.floor(all / 2) + 1, all })}</p>
+          <p>
+            {t('{name} stops, and can never join again. You can only add a new node.', { name })}
+          </p>
+          <p>
+            {t('Each write then needs {majority} of {all} nodes.', {
+              majority: Math.floor(all / 2) + 1,
+              all,
+            })}
+          </p>
           <p class="buttons">
             <button type="button" onClick={close}>
               {t('cancel')}
@@ -185,7 +189,13 @@ export function ClusterActions() {
   );
 }
 
-function Buttons({ buttons, children }: { buttons: readonly ButtonSpec[]; children?: ComponentChildren }) {
+function Buttons({
+  buttons,
+  children,
+}: {
+  buttons: readonly ButtonSpec[];
+  children?: ComponentChildren;
+}) {
   return (
     <span class="buttons">
       {buttons.map(([label, action, title]) => (

@@ -17,6 +17,7 @@ import {
   sourceError,
 } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
+import { Languages } from '../widgets/languages.js';
 import { Actions, ClusterActions } from './actions.js';
 import { Feed, NewestEvents } from './feed.js';
 import { Legend } from './legend.js';
@@ -45,6 +46,7 @@ export function ClusterView() {
           </div>
         )}
         {isDetailed.value && <Overview status={status} />}
+        {isDetailed.value && <Languages />}
       </section>
       <section class="panel" aria-label={t('state')}>
         <Headline status={status} />

@@ -5,13 +5,7 @@
 import type { ComponentChild } from 'preact';
 import type { MemberStatus, NodeStatus, TimerStatus } from '#proto/generated/relevo/v1/status.js';
 import { NO_NODE } from '../../sources/source.js';
-import {
-  frame,
-  isOverEtcd,
-  sourceKind,
-  nodeName,
-  selectedNode,
-} from '../../state/store.js';
+import { frame, isOverEtcd, sourceKind, nodeName, selectedNode } from '../../state/store.js';
 import { t, type Text } from '../../texts/translations.js';
 import { formatMs } from '../formats.js';
 import { displayRole, roleIcon, termClass } from '../labels.js';

@@ -28,7 +28,16 @@ function cluster(
     state: role === 'down' ? 'down' : 'up',
     status: role === 'down' ? undefined : { node: index + 1, role, term, leader },
   }));
-  const proxies = [{ lastFailover, lastHold: { requests: 1, agoMs: 1_000 }, queued: 0, up: true, leader, routes: [] }];
+  const proxies = [
+    {
+      lastFailover,
+      lastHold: { requests: 1, agoMs: 1_000 },
+      queued: 0,
+      up: true,
+      leader,
+      routes: [],
+    },
+  ];
   return { atMs: 200_000, members, proxies, health, links: [] } as unknown as ClusterStatus;
 }
 
@@ -102,9 +111,13 @@ test('a slow election alone proves neither an outage nor a failed request', () =
 test('two full disks are no election', () => {
   const status = cluster(['follower', 'follower', 'pre-candidate']);
   const members = status.members.map((each) =>
-    each.node === 3 ? each : { ...each, status: each.status && { ...each.status, failure: 'full' } },
+    each.node === 3
+      ? each
+      : { ...each, status: each.status && { ...each.status, failure: 'full' } },
   );
-  expect(narration({ ...status, members })).toMatch(/^A write needs 2 of 3 nodes, but ada and bob cannot/);
+  expect(narration({ ...status, members })).toMatch(
+    /^A write needs 2 of 3 nodes, but ada and bob cannot/,
+  );
 });
 
 test('the routes are told as the proxy reports them', () => {

@@ -59,7 +59,10 @@ export function summariseHealth(status: ClusterStatus): {
   const up = members.filter(({ state }) => state === 'up').length;
   // A silent node may well run.
   const isAnySilent = members.some(({ state }) => state === 'silent');
-  const running = t(isAnySilent ? '{up} of {all} answering' : '{up} of {all} running', { up, all: members.length });
+  const running = t(isAnySilent ? '{up} of {all} answering' : '{up} of {all} running', {
+    up,
+    all: members.length,
+  });
   if (deniesWrites(status))
     return { severity: 'bad', summary: running, detail: t('no writes possible') };
   // In a replay, the members can be newer than the health.
@@ -92,7 +95,10 @@ export function narrate(
   const leader = findLeader(status)?.status;
   const obstacle = tellObstacle(status);
   if (obstacle !== null || leader === undefined) {
-    const election = t('A node needs {majority} of {all} votes to become the leader.', sizesOf(status));
+    const election = t(
+      'A node needs {majority} of {all} votes to become the leader.',
+      sizesOf(status),
+    );
     return [obstacle ?? say('warning', election), ...tellQueue(status)];
   }
 
@@ -100,10 +106,20 @@ export function narrate(
   const failover = status.proxies[0]?.lastFailover;
   const isNews = failover !== undefined && failover.term >= leader.term;
   return [
-    ...(isNews ? [say('bad', tellCause(failover, nameOf))] : tellRoutes(status, leader.node, nameOf)),
-    ...(failover?.term === leader.term ? tellElection(status, failover, nameOf, lackedMajority) : []),
-    say('', t('t{term} means term {term}. Each election begins a new term.', { term: leader.term })),
-    say('', t('A write is safe when {majority} of {all} nodes have it in their logs.', sizesOf(status))),
+    ...(isNews
+      ? [say('bad', tellCause(failover, nameOf))]
+      : tellRoutes(status, leader.node, nameOf)),
+    ...(failover?.term === leader.term
+      ? tellElection(status, failover, nameOf, lackedMajority)
+      : []),
+    say(
+      '',
+      t('t{term} means term {term}. Each election begins a new term.', { term: leader.term }),
+    ),
+    say(
+      '',
+      t('A write is safe when {majority} of {all} nodes have it in their logs.', sizesOf(status)),
+    ),
   ];
 }
 
@@ -119,26 +135,47 @@ function tellObstacle(status: ClusterStatus): Sentence | null {
   const tell = (text: Text): Sentence => say('bad', t(text, values));
 
   if (mayRun < sizes.majority)
-    return tell('A leader needs {majority} of {all} nodes. Bring {missing} back to end the outage.');
+    return tell(
+      'A leader needs {majority} of {all} nodes. Bring {missing} back to end the outage.',
+    );
   if (up.length < sizes.majority)
-    return tell('A leader needs {majority} of {all} nodes, but the proxy hears only {up}. Check the others, and their links.');
+    return tell(
+      'A leader needs {majority} of {all} nodes, but the proxy hears only {up}. Check the others, and their links.',
+    );
   if (up.length - stuck.length < sizes.majority)
-    return tell('A write needs {majority} of {all} nodes, but {names} cannot write. Check the disks.');
+    return tell(
+      'A write needs {majority} of {all} nodes, but {names} cannot write. Check the disks.',
+    );
   if (findLeader(status) !== undefined)
-    return deniesWrites(status) ? tell('There is a leader, but the proxy finds that writes do not work.') : null;
-  return hasMajority(status) ? null : tell('No node can reach {majority} of {all} nodes. Restore a link to end the outage.');
+    return deniesWrites(status)
+      ? tell('There is a leader, but the proxy finds that writes do not work.')
+      : null;
+  return hasMajority(status)
+    ? null
+    : tell('No node can reach {majority} of {all} nodes. Restore a link to end the outage.');
 }
 
 function tellQueue({ proxies: [proxy] }: ClusterStatus): Sentence[] {
   if (proxy?.up !== true) return [];
-  return [say('', t('The proxy holds requests for a while: {count} waiting.', { count: proxy.queued }))];
+  return [
+    say('', t('The proxy holds requests for a while: {count} waiting.', { count: proxy.queued })),
+  ];
 }
 
-function tellRoutes(status: ClusterStatus, leader: number, nameOf: (node: number) => string): Sentence[] {
+function tellRoutes(
+  status: ClusterStatus,
+  leader: number,
+  nameOf: (node: number) => string,
+): Sentence[] {
   const { leader: writer = NO_NODE, routes = [] } = status.proxies[0] ?? {};
   if (writer === NO_NODE) return tellQueue(status);
   if (writer !== leader)
-    return [say('warning', t('The proxy sends writes to {name}, not to the leader.', { name: nameOf(writer) }))];
+    return [
+      say(
+        'warning',
+        t('The proxy sends writes to {name}, not to the leader.', { name: nameOf(writer) }),
+      ),
+    ];
   const followersRead = routes.some(({ node, getsReads }) => getsReads && node !== leader);
   const text = followersRead
     ? 'The proxy sends writes to the leader, and reads to the followers.'
@@ -159,7 +196,9 @@ function tellElection(
   const hold = proxy && findCurrentHold(proxy);
   if (hold !== undefined) {
     const requests = counted(hold.requests, 'requests');
-    told.push(say('warning', t('Meanwhile, the proxy held {requests} for the new leader.', { requests })));
+    told.push(
+      say('warning', t('Meanwhile, the proxy held {requests} for the new leader.', { requests })),
+    );
   }
   const old = members.find((each) => each.node === from && each.state === 'up' && !hasFailed(each));
   if (cause !== 'handover' && from !== to && old?.status?.leader === to)
@@ -171,9 +210,7 @@ function tellElection(
 export function tellStep(step: Step, nameOf: (node: number) => string): Sentence {
   const name = 'node' in step ? nameOf(step.node) : '';
   const term = 'term' in step ? step.term : 0;
-  const names = listNames(
-    'candidates' in step ? step.candidates.map(nameOf) : [],
-  );
+  const names = listNames('candidates' in step ? step.candidates.map(nameOf) : []);
   const requests = counted('requests' in step ? step.requests : 0, 'requests');
   switch (step.kind) {
     case 'led':
@@ -199,7 +236,10 @@ export function tellStep(step: Step, nameOf: (node: number) => string): Sentence
       return say('good', t('A majority voted for {name}, and it became the leader.', { name }));
     case 'resumed':
       return step.requests > 0
-        ? say('good', t('The requests that still waited went on. Writes now go to {name}.', { name }))
+        ? say(
+            'good',
+            t('The requests that still waited went on. Writes now go to {name}.', { name }),
+          )
         : say('good', t('Writes now go to {name}.', { name }));
   }
 }
@@ -213,7 +253,8 @@ export function tellAnswer(action: CallStatus['action'], answer: ActionAnswer): 
   const tell = (tone: Severity, result: string) => say(tone, `${result} ${by}`);
   if ((value === null && type === 'get') || (succeeded === false && type === 'delete'))
     return tell('', t('There is no key {key}.', { key }));
-  if (succeeded === false) return tell('warning', t('Not saved: {key} has another value.', { key }));
+  if (succeeded === false)
+    return tell('warning', t('Not saved: {key} has another value.', { key }));
   if (action.type === 'get') return tell('good', `${key} = ${value ?? ''}.`);
   if (action.type === 'delete') return tell('good', t('Deleted {key}.', { key }));
   return tell('good', t('Saved {key} = {value}.', { key, value: action.value }));

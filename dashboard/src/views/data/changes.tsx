@@ -1,7 +1,13 @@
 /** The tab with the recent changes of a prefix. It polls for new ones. */
 import { useMemo, useState } from 'preact/hooks';
 import { formatKey, formatShortKey, parseKey, type Bytes } from '../../data/bytes.js';
-import { ACTIONS, findUndoable, hasExpired, undoCommand, type RevisionSummary } from '../../data/changes.js';
+import {
+  ACTIONS,
+  findUndoable,
+  hasExpired,
+  undoCommand,
+  type RevisionSummary,
+} from '../../data/changes.js';
 import { isDenied, type Etcd, type Stamp } from '../../data/etcd.js';
 import {
   needsWiderWindow,
@@ -74,7 +80,11 @@ function ChangeList({ etcd, prefix }: { etcd: Etcd; prefix: Bytes }) {
                 <Row
                   key={row.revision}
                   row={{ ...findRevision(stamps, row.revision), ...row }}
-                  command={row.revision > replay.compacted && undoable.has(row.revision) && undoCommand(row.revision, prefix)}
+                  command={
+                    row.revision > replay.compacted &&
+                    undoable.has(row.revision) &&
+                    undoCommand(row.revision, prefix)
+                  }
                 />
               ))}
             </div>
@@ -153,7 +163,9 @@ function Row({ row, command }: { row: RevisionSummary & Stamp; command: string |
       <div class="what">
         {ACTIONS.filter((action) => counts[action] > 0).map((action) => (
           <span key={action} class={action === 'deleted' ? 'ill' : ''}>
-            {t(`{keys} ${action === 'deleted' && isExpiry ? 'expired' : action}`, { keys: formatKeyCount(counts[action]) })}
+            {t(`{keys} ${action === 'deleted' && isExpiry ? 'expired' : action}`, {
+              keys: formatKeyCount(counts[action]),
+            })}
           </span>
         ))}
         {keys.map((key) => (
@@ -169,7 +181,11 @@ function Row({ row, command }: { row: RevisionSummary & Stamp; command: string |
         </span>
       )}
       {hasLease && counts.deleted > 0 && (
-        <span class="note">{t('Undo leaves out keys with a lease or a time to live. Open such a key to see its history.')}</span>
+        <span class="note">
+          {t(
+            'Undo leaves out keys with a lease or a time to live. Open such a key to see its history.',
+          )}
+        </span>
       )}
     </div>
   );

@@ -83,7 +83,9 @@ export function DeleteFolder({ etcd, prefix, onClose }: Props & { prefix: Bytes 
       onClose={onClose}
     >
       {candidates === null ? (
-        <p class="notice warning">{t('These keys are too many to check for locks. A program that holds one loses it.')}</p>
+        <p class="notice warning">
+          {t('These keys are too many to check for locks. A program that holds one loses it.')}
+        </p>
       ) : (
         candidates > 0 && <CandidatesWarning count={candidates} />
       )}

@@ -21,16 +21,19 @@ interface Props {
 }
 
 export function ValueChange({ readBefore, readAfter, isLifetimeNew }: Props) {
-  const change = useReading({ subject: [readBefore, readAfter, isLifetimeNew], everyMs: NO_REFRESH }, async () => {
-    const [before = null, after] = await Promise.all([readBefore?.(), readAfter()]);
-    if (after === null) return <Unknown />;
-    if (isLifetimeNew && before === after) return null;
-    return before === null ? (
-      <Beginning value={after} />
-    ) : (
-      <Comparison before={before} after={after} />
-    );
-  });
+  const change = useReading(
+    { subject: [readBefore, readAfter, isLifetimeNew], everyMs: NO_REFRESH },
+    async () => {
+      const [before = null, after] = await Promise.all([readBefore?.(), readAfter()]);
+      if (after === null) return <Unknown />;
+      if (isLifetimeNew && before === after) return null;
+      return before === null ? (
+        <Beginning value={after} />
+      ) : (
+        <Comparison before={before} after={after} />
+      );
+    },
+  );
   return (
     <div class="value-change">
       <ShownBriefly reading={change}>{(content) => content}</ShownBriefly>

@@ -188,10 +188,19 @@ interface PastedProps {
 function PastedLineEnds({ draft, asPasted, onChoose }: PastedProps) {
   return (
     <p class="notice" role="status">
-      {t('The pasted text had other line ends. All lines now end with {name}.', { name: draft.lineEnd === '\n' ? 'LF' : 'CRLF' })}
+      {t('The pasted text had other line ends. All lines now end with {name}.', {
+        name: draft.lineEnd === '\n' ? 'LF' : 'CRLF',
+      })}
       {LINE_END_NAMES.map(([lineEnd, name]) => (
-        <button key={name} type="button" class="text" onClick={() => onChoose({ ...draft, lineEnd })}>
-          {lineEnd === draft.lineEnd ? t('keep {name}', { name }) : t('change all to {name}', { name })}
+        <button
+          key={name}
+          type="button"
+          class="text"
+          onClick={() => onChoose({ ...draft, lineEnd })}
+        >
+          {lineEnd === draft.lineEnd
+            ? t('keep {name}', { name })
+            : t('change all to {name}', { name })}
         </button>
       ))}
       {/* After more typing, this would discard what was typed. */}

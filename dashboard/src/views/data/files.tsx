@@ -77,10 +77,13 @@ export function Files() {
 function FileText({ node, path }: { node: number; path: string }) {
   const [place, setPlace] = useState<Place>({ from: 0 });
   // The part stays until the next one arrives, so that the buttons keep their focus.
-  const reading = useReading({ subject: [node, path], extent: [place], everyMs: FILES_REFRESH_MS }, async () => ({
-    part: await source.value?.readFile(node, path, place),
-    place,
-  }));
+  const reading = useReading(
+    { subject: [node, path], extent: [place], everyMs: FILES_REFRESH_MS },
+    async () => ({
+      part: await source.value?.readFile(node, path, place),
+      place,
+    }),
+  );
   return (
     <Shown reading={reading}>
       {({ part, place: shown }) =>
@@ -95,7 +98,13 @@ function FileText({ node, path }: { node: number; path: string }) {
   );
 }
 
-function PartChooser({ part: { start, end, bytes }, onChoose }: { part: FilePart; onChoose: (place: Place) => void }) {
+function PartChooser({
+  part: { start, end, bytes },
+  onChoose,
+}: {
+  part: FilePart;
+  onChoose: (place: Place) => void;
+}) {
   const isWhole = start === 0 && end === bytes;
   const [dragged, setDragged] = useState<number | null>(null);
   return (
@@ -105,10 +114,20 @@ function PartChooser({ part: { start, end, bytes }, onChoose }: { part: FilePart
       </button>
       {!isWhole && (
         <>
-          <button type="button" aria-label={t('previous page')} disabled={start === 0} onClick={() => onChoose({ before: start })}>
+          <button
+            type="button"
+            aria-label={t('previous page')}
+            disabled={start === 0}
+            onClick={() => onChoose({ before: start })}
+          >
             <Icon name="left" />
           </button>
-          <button type="button" aria-label={t('next page')} disabled={end === bytes} onClick={() => onChoose({ from: end })}>
+          <button
+            type="button"
+            aria-label={t('next page')}
+            disabled={end === bytes}
+            onClick={() => onChoose({ from: end })}
+          >
             <Icon name="right" />
           </button>
         </>
@@ -125,13 +144,17 @@ function PartChooser({ part: { start, end, bytes }, onChoose }: { part: FilePart
           value={dragged ?? Math.round((100 * start) / Math.max(1, bytes - (end - start)))}
           onInput={({ currentTarget }) => setDragged(Number(currentTarget.value))}
           onChange={({ currentTarget }) => {
-            onChoose({ from: Math.round((Number(currentTarget.value) / 100) * (bytes - (end - start))) });
+            onChoose({
+              from: Math.round((Number(currentTarget.value) / 100) * (bytes - (end - start))),
+            });
             setDragged(null);
           }}
         />
       )}
       <span class="note" role="status">
-        {isWhole ? t('the whole file') : t('bytes {first} to {end} of {bytes}', { first: start + 1, end, bytes })}
+        {isWhole
+          ? t('the whole file')
+          : t('bytes {first} to {end} of {bytes}', { first: start + 1, end, bytes })}
       </span>
     </div>
   );
@@ -140,7 +163,13 @@ function PartChooser({ part: { start, end, bytes }, onChoose }: { part: FilePart
 function Lines({ text, startsAtEnd }: { text: string; startsAtEnd: boolean }) {
   const lines = useMemo(() => splitLines(text.replace(/\n$/, '')), [text]);
   return (
-    <LongList class="code" count={lines.length} rowHeight={LINE_HEIGHT} label={t('contents')} startsAtEnd={startsAtEnd}>
+    <LongList
+      class="code"
+      count={lines.length}
+      rowHeight={LINE_HEIGHT}
+      label={t('contents')}
+      startsAtEnd={startsAtEnd}
+    >
       {(index) => escapeHidden(lines[index] ?? '')}
     </LongList>
   );

@@ -123,14 +123,19 @@ export function DeletionWarning({ etcd, pair }: Props) {
     <p class="notice warning" role="alert">
       {isWaiting.value
         ? t('A program waits for this lock. It loses its place in the queue.')
-        : t('A program holds this lock. The next one gets it at once, while the first may still be working.')}
+        : t(
+            'A program holds this lock. The next one gets it at once, while the first may still be working.',
+          )}
     </p>
   );
 }
 
 export const CandidatesWarning = ({ count }: { count: number }) => (
   <p class="notice warning" role="alert">
-    {t('Running programs hold {keys} here, for a lock, an election or a registration. Another program can take over at once, while the first may still be working.', { keys: formatKeyCount(count) })}
+    {t(
+      'Running programs hold {keys} here, for a lock, an election or a registration. Another program can take over at once, while the first may still be working.',
+      { keys: formatKeyCount(count) },
+    )}
   </p>
 );
 

@@ -13,7 +13,8 @@ import { Shown } from './shown.js';
 
 /** The ids and names as JSON. A string is compared by value, so the tabs are not drawn again with each frame. */
 const nodesJson = computed(() => JSON.stringify([...names.value]));
-export const listNodes = () => JSON.parse(nodesJson.value) as readonly (readonly [number, string])[];
+export const listNodes = () =>
+  JSON.parse(nodesJson.value) as readonly (readonly [number, string])[];
 
 interface Page {
   readonly from: Bytes;
@@ -73,7 +74,8 @@ function ReplicaPages({ prefix }: { prefix: string }) {
       return;
     }
     const found = rows.find(({ key, differs }) => differs && key > (search.found ?? ''))?.key;
-    if (found !== undefined || reading.state !== 'current') setSearch({ state: 'idle', found: found ?? null });
+    if (found !== undefined || reading.state !== 'current')
+      setSearch({ state: 'idle', found: found ?? null });
     else if (next === null) setSearch({ state: 'ended', found: null });
     else turnPage();
   }, [reading.value, reading.state, isSeeking]);
@@ -86,21 +88,39 @@ function ReplicaPages({ prefix }: { prefix: string }) {
     <>
       {(pages.length > 0 || next !== null || rows.some(({ differs }) => differs)) && (
         <div class="toolbar">
-          <button type="button" aria-label={t('previous page')} disabled={pages.length === 0 || isSeeking} onClick={leaveFor(turnBack)}>
+          <button
+            type="button"
+            aria-label={t('previous page')}
+            disabled={pages.length === 0 || isSeeking}
+            onClick={leaveFor(turnBack)}
+          >
             <Icon name="left" />
           </button>
           <span>{t('page {page}', { page: pages.length + 1 })}</span>
-          <button type="button" aria-label={t('next page')} disabled={next === null || isSeeking} onClick={leaveFor(turnPage)}>
+          <button
+            type="button"
+            aria-label={t('next page')}
+            disabled={next === null || isSeeking}
+            onClick={leaveFor(turnPage)}
+          >
             <Icon name="right" />
           </button>
-          <button type="button" class="text" onClick={() => setSearch({ ...search, state: isSeeking ? 'idle' : 'seeking' })}>
+          <button
+            type="button"
+            class="text"
+            onClick={() => setSearch({ ...search, state: isSeeking ? 'idle' : 'seeking' })}
+          >
             {isSeeking ? t('cancel') : t('find the next difference')}
           </button>
-          <span role="status">{search.state === 'ended' && t('No further difference, up to the last key.')}</span>
+          <span role="status">
+            {search.state === 'ended' && t('No further difference, up to the last key.')}
+          </span>
         </div>
       )}
       <Shown reading={reading}>
-        {(comparison) => <ReplicaTable comparison={comparison} skipped={skipped} found={search.found} />}
+        {(comparison) => (
+          <ReplicaTable comparison={comparison} skipped={skipped} found={search.found} />
+        )}
       </Shown>
     </>
   );
@@ -132,7 +152,11 @@ function describeAgreement(rows: Comparison['rows']): string {
   const count = rows.filter(({ differs }) => differs).length;
   if (count > 0) return t('Differences on this page: {count}.', { count });
   if (answers < 2) return '';
-  return t(answers === revisions.length ? 'The nodes agree on these keys.' : 'The nodes that answer agree on these keys.');
+  return t(
+    answers === revisions.length
+      ? 'The nodes agree on these keys.'
+      : 'The nodes that answer agree on these keys.',
+  );
 }
 
 function ReplicaTable({
@@ -145,7 +169,11 @@ function ReplicaTable({
   found: Bytes | null;
 }) {
   const body = useRef<HTMLTableSectionElement>(null);
-  useEffect(() => void body.current?.querySelector('[aria-current=true]')?.scrollIntoView({ block: 'center' }), [found]);
+  useEffect(
+    () =>
+      void body.current?.querySelector('[aria-current=true]')?.scrollIntoView({ block: 'center' }),
+    [found],
+  );
   return (
     <>
       <p class="summary">

@@ -28,7 +28,10 @@ export function Value({ name, value }: { name: Bytes; value: Bytes }) {
   const [chosen, setChosen] = useState<Format | null>(null);
   const format = formats.find((each) => each === chosen) ?? formats[0];
   // Only a mix of line ends shows each CR.
-  const isCrlf = useMemo(() => format !== 'hex' && detectLineEnd(value) === '\r\n', [value, format]);
+  const isCrlf = useMemo(
+    () => format !== 'hex' && detectLineEnd(value) === '\r\n',
+    [value, format],
+  );
   const lines = useMemo(() => {
     if (format === 'hex') return null;
     const text = toText(isCrlf ? withLineEnd(value, '\n') : value) ?? '';
@@ -52,7 +55,10 @@ export function Value({ name, value }: { name: Bytes; value: Bytes }) {
             </button>
           ))}
         </span>
-        <span class="note grows">{formatBytes(value.length)}{isCrlf && ' · CRLF'}</span>
+        <span class="note grows">
+          {formatBytes(value.length)}
+          {isCrlf && ' · CRLF'}
+        </span>
         {isSecureContext && (
           <button type="button" class="text" onClick={() => void copy(value, format)}>
             {t('copy')}

@@ -47,7 +47,12 @@ export function VersionRow(props: Props) {
     <li aria-current={isSelected}>
       <div class="when">
         <TimeAndUser stamp={stamp} />
-        <button type="button" class="text" disabled={version.pair === null} onClick={() => onChoose(isNewest ? null : version)}>
+        <button
+          type="button"
+          class="text"
+          disabled={version.pair === null}
+          onClick={() => onChoose(isNewest ? null : version)}
+        >
           {t('revision {revision}', { revision: String(version.modRevision) })}{' '}
           <small>{describeChange(row, before)}</small>
         </button>
@@ -62,7 +67,8 @@ export function VersionRow(props: Props) {
 export function describeChange({ version: { pair }, stamp }: Row, before: Row | undefined): string {
   if (pair !== null) return pair.version === 1 ? t('created') : t('changed');
   const lease = BigInt(leaseOf(before));
-  if (isDeadline(lease)) return hasExpired(deadlineOf(lease), stamp?.time) ? t('expired') : t('deleted');
+  if (isDeadline(lease))
+    return hasExpired(deadlineOf(lease), stamp?.time) ? t('expired') : t('deleted');
   // The history does not record whether a lease took the key with it.
   return lease === 0n ? t('deleted') : t('deleted, or its lease ended');
 }
@@ -95,7 +101,9 @@ function Restore({ etcd, name, row, newest, onChoose }: Props & { etcd: Etcd }) 
   if (lostLease !== 0n && !isDeadline(lostLease))
     return (
       <p class="note own-line">
-        {t('Only its program can bring this key back. Without its lease, a lock or a session would never end.')}
+        {t(
+          'Only its program can bring this key back. Without its lease, a lock or a session would never end.',
+        )}
       </p>
     );
 
@@ -107,7 +115,9 @@ function Restore({ etcd, name, row, newest, onChoose }: Props & { etcd: Etcd }) 
       if (value === null) throw new Error(t('Older changes are compacted.'));
       const saved = await etcd.put(name, value, newest, lifetime);
       if (saved === null) throw new Error(t('Not saved: the key was changed meanwhile.'));
-      showToast(t('restored the value of revision {revision}', { revision: String(version.modRevision) }));
+      showToast(
+        t('restored the value of revision {revision}', { revision: String(version.modRevision) }),
+      );
       setChoice(null);
       onChoose(null);
     } catch (failure) {
@@ -119,7 +129,8 @@ function Restore({ etcd, name, row, newest, onChoose }: Props & { etcd: Etcd }) 
   const isChoosing = choice !== null && lostLease !== 0n;
   const lifetime = isChoosing ? toLifetime(choice, null) : 'keep';
   const press = (): void => {
-    if (lostLease !== 0n && !isChoosing) setChoice(proposeLifetime(deadlineOf(lostLease), stamp?.time));
+    if (lostLease !== 0n && !isChoosing)
+      setChoice(proposeLifetime(deadlineOf(lostLease), stamp?.time));
     else if (lifetime !== null) void restore(lifetime);
   };
   return (

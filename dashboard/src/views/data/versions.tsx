@@ -92,9 +92,7 @@ export function Versions({ store, name, current, chosen, onChoose }: Props) {
             {end === 'absent' &&
               (searchesDeletions ? (
                 <p class="note">
-                  <ShownBriefly reading={deletions}>
-                    {describeSearch}
-                  </ShownBriefly>
+                  <ShownBriefly reading={deletions}>{describeSearch}</ShownBriefly>
                 </p>
               ) : (
                 <button type="button" class="text" onClick={() => setSearchesDeletions(true)}>
@@ -212,7 +210,11 @@ interface Deletions {
 
 function describeSearch({ searchedFrom, isCompacted = false }: Deletions): string {
   if (searchedFrom !== FIRST_REVISION) return t('searching …');
-  return t(isCompacted ? 'The older history is compacted, so earlier changes of this key are unknown.' : 'No older changes were found.');
+  return t(
+    isCompacted
+      ? 'The older history is compacted, so earlier changes of this key are unknown.'
+      : 'No older changes were found.',
+  );
 }
 
 /** Watches the key's deletions from revision `from`. This is costly for the server, so null turns it off. */
@@ -224,7 +226,9 @@ function useDeletions(store: KeyStore, key: Bytes, from: number | null, { pair }
       report({ revisions, searchedFrom: null });
     };
     if (from !== null) await store.followDeletions(key, from, add, signal);
-    const isCompacted = from === FIRST_REVISION && (await store.range({ ...singleKey(key), limit: 1, revision: from })) === null;
+    const isCompacted =
+      from === FIRST_REVISION &&
+      (await store.range({ ...singleKey(key), limit: 1, revision: from })) === null;
     return { revisions, searchedFrom: from, isCompacted };
   };
   return useReading(

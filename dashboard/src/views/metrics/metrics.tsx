@@ -42,7 +42,8 @@ const toPeriod = (ms: number): number => Math.floor(ms / SAMPLE_PERIOD_MS);
 function sampleFrames(endMs: number): readonly Frame[] {
   return frames.value
     .filter(
-      ({ status }, i, all) => isUnknown(status) || toPeriod(status.atMs) !== toPeriod(all[i - 1]?.status.atMs ?? -1),
+      ({ status }, i, all) =>
+        isUnknown(status) || toPeriod(status.atMs) !== toPeriod(all[i - 1]?.status.atMs ?? -1),
     )
     .filter(({ status }) => status.atMs <= endMs && status.atMs >= endMs - WINDOW_MS);
 }

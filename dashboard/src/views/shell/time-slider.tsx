@@ -64,7 +64,9 @@ export function TimeSlider() {
                 y={0}
                 height={10}
               >
-                <title>{isUnknown ? t('state unknown') : `${t('term {term}', { term })}: ${who}`}</title>
+                <title>
+                  {isUnknown ? t('state unknown') : `${t('term {term}', { term })}: ${who}`}
+                </title>
               </rect>
             );
           })}

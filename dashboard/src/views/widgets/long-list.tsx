@@ -61,7 +61,16 @@ export function LongList({
   const release = (): void => void (staysAtEnd.current = false);
   const rows = virtualizer.getVirtualItems();
   return (
-    <div ref={scroller} class={`long-list ${css}`} tabIndex={0} role="region" aria-label={label} onWheel={release} onPointerDown={release} onKeyDown={release}>
+    <div
+      ref={scroller}
+      class={`long-list ${css}`}
+      tabIndex={0}
+      role="region"
+      aria-label={label}
+      onWheel={release}
+      onPointerDown={release}
+      onKeyDown={release}
+    >
       <ul
         style={{
           height: `${virtualizer.getTotalSize()}px`,

@@ -51,10 +51,12 @@ function labelHealth(route: RouteStatus | undefined): HealthLabel {
 export function describeProxy({ name, up, routes, queued }: ProxyStatus): string {
   if (!up) return `${name}: ${t('unknown')}`;
   // The playground's proxy also has routes to nodes that may be added later.
-  const rows = routes.filter(({ node }) => names.value.has(node)).map((route) => {
-    const counts = KINDS.map((kind) => counted(route[kind], kind)).join(', ');
-    return `${nodeName(route.node)} ${t(labelHealth(route)[0])}, ${counts}`;
-  });
+  const rows = routes
+    .filter(({ node }) => names.value.has(node))
+    .map((route) => {
+      const counts = KINDS.map((kind) => counted(route[kind], kind)).join(', ');
+      return `${nodeName(route.node)} ${t(labelHealth(route)[0])}, ${counts}`;
+    });
   return `${name}: ${[...rows, t('{count} waiting', { count: queued })].join('; ')}`;
 }
 

@@ -108,7 +108,7 @@ async function editsAndFollows(watched: WatchedPage, other: Other): Promise<void
   await page.getByText('This key does not exist').waitFor();
   await page.locator('.history li').nth(4).waitFor();
   expect(await page.locator('.history small').allInnerTexts()).toEqual([
-    'deleted',
+    'deleted, or its lease ended',
     'changed',
     'changed',
     'changed',

@@ -125,7 +125,7 @@ export class ClusterWatch {
     const { view, cluster, proxyName, isOverEtcd } = this.#options;
     const { health, nodes: nodeViews, clockMs, certificateWarning } = cluster();
     const members = this.#nodeWatches.map((watch) => this.#memberStatus(watch, nodeViews));
-    const isAwaiting = this.#isAwaitingReports(members, health?.serves === true);
+    const isAwaiting = this.#isAwaitingReports(members, health.serves);
     return {
       atMs: this.#now(),
       clockMs,

@@ -1,4 +1,5 @@
 /** The editor's field for a value. The user types text or hexadecimal digits, or chooses a file. */
+import type { RefObject } from 'preact';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { fromArray, fromText, parseHex, toHex, toText, type Bytes } from '../../data/bytes.js';
 import { detectLineEnd, withLineEnd, type LineEnd } from '../../data/line-ends.js';
@@ -53,36 +54,11 @@ export function DraftField({ draft, value, caret, isChanged, onChange, onError }
     textarea.current?.setSelectionRange(caret, caret);
   }, []);
 
-  // The field has not changed the line ends of inserted text yet. The browser inserts it, so that undo works.
-  const insertedLineEnd = useRef<LineEnd | null>(null);
-  // The clipboard gets the system's line ends. Lines that come back from it must not make the text mixed.
-  const copied = useRef('');
-  const onCopy = ({ currentTarget: field }: { currentTarget: HTMLTextAreaElement }): void => {
-    copied.current = field.value.slice(field.selectionStart, field.selectionEnd);
-  };
-  // A paste with other line ends gets those of the draft. This is the text with both kinds, which the user may prefer.
-  const [asPasted, setAsPasted] = useState<string | null>(null);
-  const beforeInsert = (inserted: string): void => {
-    if (draft.format !== 'text' || textarea.current === null || !/[\r\n]/.test(inserted)) return;
-    const { value: text, selectionStart, selectionEnd } = textarea.current;
-    const kept = [text.slice(0, selectionStart), text.slice(selectionEnd)];
-    const result = kept.map((part) => withLineEnd(part, draft.lineEnd)).join(inserted);
-    insertedLineEnd.current = detectLineEnd(result);
-    if (insertedLineEnd.current !== null || withLineEnd(inserted, '\n') === copied.current) return;
-    setAsPasted(result);
-  };
-  // The browser's undo restores only the text. These are the line ends, by the kind of input and the restored text.
-  const restored = useRef(new Map<string, LineEnd>()).current;
-  const onInput = (text: string, inputType: string): void => {
-    const lineEnd =
-      insertedLineEnd.current ?? restored.get(`${inputType} ${text}`) ?? draft.lineEnd;
-    if (insertedLineEnd.current !== null && lineEnd !== draft.lineEnd) {
-      restored.set(`historyUndo ${draft.text}`, draft.lineEnd);
-      restored.set(`historyRedo ${text}`, lineEnd);
-    }
-    onChange({ ...draft, text, lineEnd });
-    insertedLineEnd.current = null;
-  };
+  const { onCopy, beforeInsert, onInput, asPasted, setAsPasted } = useLineEnds(
+    textarea,
+    draft,
+    onChange,
+  );
 
   const looksLikeJson = draft.format === 'text' && /^\s*[[{]/.test(draft.text);
   const isValidJson = useMemo(() => looksLikeJson && isJson(draft.text), [draft]);
@@ -177,6 +153,46 @@ export function DraftField({ draft, value, caret, isChanged, onChange, onError }
       )}
     </>
   );
+}
+
+/** Follows the line ends of what is typed, pasted and undone, which the browser's field turns into LF. */
+function useLineEnds(
+  textarea: RefObject<HTMLTextAreaElement | null>,
+  draft: Draft,
+  onChange: Props['onChange'],
+) {
+  // The field has not changed the line ends of inserted text yet. The browser inserts it, so that undo works.
+  const insertedLineEnd = useRef<LineEnd | null>(null);
+  // The clipboard gets the system's line ends. Lines that come back from it must not make the text mixed.
+  const copied = useRef('');
+  const onCopy = ({ currentTarget: field }: { currentTarget: HTMLTextAreaElement }): void => {
+    copied.current = field.value.slice(field.selectionStart, field.selectionEnd);
+  };
+  // A paste with other line ends gets those of the draft. This is the text with both kinds, which the user may prefer.
+  const [asPasted, setAsPasted] = useState<string | null>(null);
+  const beforeInsert = (inserted: string): void => {
+    if (draft.format !== 'text' || textarea.current === null || !/[\r\n]/.test(inserted)) return;
+    const { value: text, selectionStart, selectionEnd } = textarea.current;
+    const kept = [text.slice(0, selectionStart), text.slice(selectionEnd)];
+    const result = kept.map((part) => withLineEnd(part, draft.lineEnd)).join(inserted);
+    insertedLineEnd.current = detectLineEnd(result);
+    if (insertedLineEnd.current !== null || withLineEnd(inserted, '\n') === copied.current) return;
+    setAsPasted(result);
+  };
+  // The browser's undo restores only the text. These are the line ends, by the kind of input and the restored text.
+  const restored = useRef(new Map<string, LineEnd>()).current;
+  const onInput = (text: string, inputType: string): void => {
+    const lineEnd =
+      insertedLineEnd.current ?? restored.get(`${inputType} ${text}`) ?? draft.lineEnd;
+    if (insertedLineEnd.current !== null && lineEnd !== draft.lineEnd) {
+      restored.set(`historyUndo ${draft.text}`, draft.lineEnd);
+      restored.set(`historyRedo ${text}`, lineEnd);
+    }
+    onChange({ ...draft, text, lineEnd });
+    insertedLineEnd.current = null;
+  };
+
+  return { onCopy, beforeInsert, onInput, asPasted, setAsPasted };
 }
 
 interface PastedProps {

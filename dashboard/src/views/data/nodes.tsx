@@ -169,11 +169,9 @@ function ReplicaTable({
   found: Bytes | null;
 }) {
   const body = useRef<HTMLTableSectionElement>(null);
-  useEffect(
-    () =>
-      void body.current?.querySelector('[aria-current=true]')?.scrollIntoView({ block: 'center' }),
-    [found],
-  );
+  useEffect(() => {
+    body.current?.querySelector('[aria-current=true]')?.scrollIntoView({ block: 'center' });
+  }, [found]);
   return (
     <>
       <p class="summary">

@@ -38,6 +38,8 @@ interface Props extends ChangeProps {
 
 const leaseOf = (row: Row | undefined): string => row?.version.pair?.lease ?? NO_LEASE;
 
+const isGranted = (lease: string): boolean => lease !== NO_LEASE && !isDeadline(BigInt(lease));
+
 export function VersionRow(props: Props) {
   const { row, before, newest, isSelected, onChoose } = props;
   const { version, stamp } = row;
@@ -59,6 +61,13 @@ export function VersionRow(props: Props) {
       </div>
       {isNewest && <span class="note">{t('current')}</span>}
       {version.pair !== null && !isNewest && etcd !== null && <Restore {...props} etcd={etcd} />}
+      {newest === null && version.pair === null && isGranted(leaseOf(before)) && (
+        <p class="note own-line">
+          {t(
+            'Only its program can bring this key back. Without its lease, a lock or a session would never end.',
+          )}
+        </p>
+      )}
       <VersionChange row={row} before={before} />
     </li>
   );
@@ -86,7 +95,7 @@ export function VersionChange({ row, before }: ChangeProps) {
 
 function describeLifetime(lease: string): string {
   if (lease === NO_LEASE) return t('The time limit was removed.');
-  if (!isDeadline(BigInt(lease))) return t('Bound to the lease {id}.', { id: lease });
+  if (isGranted(lease)) return t('Bound to the lease {id}.', { id: lease });
   const date = new Date(deadlineOf(BigInt(lease))).toLocaleString(language.value);
   return t('Time to live set, until {date}.', { date });
 }
@@ -98,14 +107,7 @@ function Restore({ etcd, name, row, newest, onChoose }: Props & { etcd: Etcd }) 
   const [isSaving, setIsSaving] = useState(false);
   const [choice, setChoice] = useState<LifetimeChoice | null>(null);
   const lostLease = BigInt(newest === null ? leaseOf(row) : NO_LEASE);
-  if (lostLease !== 0n && !isDeadline(lostLease))
-    return (
-      <p class="note own-line">
-        {t(
-          'Only its program can bring this key back. Without its lease, a lock or a session would never end.',
-        )}
-      </p>
-    );
+  if (isGranted(String(lostLease))) return null;
 
   const restore = async (lifetime: Lifetime): Promise<void> => {
     setIsSaving(true);

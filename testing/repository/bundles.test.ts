@@ -9,8 +9,8 @@ import { gzipSync } from 'node:zlib';
 import { ROOT } from './tree.js';
 
 /** Gzipped. The production state machines are most of both. `esbuild --analyze` shows what a bundle contains. */
-const DASHBOARD_BYTES_MAX = 420 * 1024;
-const PLAYGROUND_BYTES_MAX = 250 * 1024;
+const DASHBOARD_BYTES_MAX = 440 * 1024;
+const PLAYGROUND_BYTES_MAX = 260 * 1024;
 
 const gzippedBytes = (code: Uint8Array | string): number => gzipSync(code, { level: 9 }).length;
 

@@ -77,7 +77,6 @@ function refuseOldLeader(raft: RunningState, to: NodeId, request: LeaderRequest)
   }
 }
 
-/** Accepts the leader: a candidate gives up, the election timer restarts, and a planned pre-vote is cancelled. */
 /**
  * A slow transfer to or from `peer` has advanced. If that is the leader, it is alive, and its heartbeats only wait.
  * One lost packet can start a pre-vote, so a pre-candidate returns to the leader of its term.
@@ -94,6 +93,7 @@ export function onLeaderProgress(raft: RunningState, peer: NodeId): void {
   watchLeader(raft, undefined);
 }
 
+/** Accepts the leader: a candidate gives up, the election timer restarts, and a planned pre-vote is cancelled. */
 function followLeader(raft: RunningState, leader: NodeId, term: Term): void {
   const { timers } = raft;
   if (raft.role !== 'follower') {

@@ -219,6 +219,7 @@ export interface Welcome {
   hasLocalSessions?: boolean | undefined;
   origin?: number | undefined;
   nodes?: string | undefined;
+  incarnation?: string | undefined;
 }
 
 /** A node sends its state to the proxies at least this often, in ms. */

@@ -140,6 +140,24 @@ describe.each([
     expect(servers.write({ timeoutMs: 30_000 }).result).toBe('proxy2');
   });
 
+  test('tells two proxies apart although both have the default name', () => {
+    const servers = new Servers({}, proxyOnly).set('silent', ...NODES);
+    servers.announce({ name: 'proxy-2379', incarnation: 'a' }, 'proxy');
+    servers.announce({ name: 'proxy-2379', incarnation: 'b' }, 'proxy2').write();
+    servers.set('only-pings', 'proxy').routes.set('proxy', 'proxy2');
+    expect(servers.write().result).toBe('proxy2');
+  });
+
+  test('is dialled if the first of all has met a frozen proxy', () => {
+    const servers = new Servers({}, proxyOnly).set('silent', 'proxy');
+    const callId = servers.start();
+    servers.routes.set('proxy', 'proxy2');
+    servers.pass(1_900);
+    expect(servers.dials).toEqual(['proxy']);
+    servers.pass(300);
+    expect([servers.settled.get(callId)?.outcome, servers.spare]).toEqual(['ok', null]);
+  });
+
   test('does not replace one that moves bytes', () => {
     const servers = behindBalancer();
     const link = Object.assign(servers.own ?? {}, { isStalled: true });
@@ -418,6 +436,13 @@ test('the error of a client that reaches nothing names the proxy, and then each 
   expect(servers.write().message).toContain(
     'There is no connection: proxy: refused, and ada: refused, and bob: the server did not answer, and cy: refused.',
   );
+});
+
+test('the error keeps the reason of the transport, although later dials are silent', () => {
+  const servers = new Servers().set('silent', 'proxy');
+  servers.start();
+  servers.report(servers.spare, { type: 'lost', reason: 'its port is open', rejected: false });
+  expect(servers.write().message).toContain('There is no connection: its port is open.');
 });
 
 test('a client that closes during a search leaves no connection', () => {

@@ -20,7 +20,7 @@ import type { Addresses } from './addresses.js';
 import { Jitter } from './jitter.js';
 import { backoffMs, Health, healthOf, isRejection, type Backoff } from './retry-policy.js';
 import { PATIENT_MS, Rounds, type Attempt, type Pace } from './rounds.js';
-import { NO_ANSWER, PING_ID, type LinkEvent, type LinkPorts } from './session-types.js';
+import { PING_ID, type LinkEvent, type LinkPorts } from './session-types.js';
 import { Verdicts } from './verdicts.js';
 
 /** The longest pause between two rounds. A client whose node serves always waits this long. */
@@ -170,7 +170,7 @@ export class PeerSearch {
   tick(now: number): void {
     for (const rounds of [this.#endpointRounds, this.#nodeRounds]) {
       const silent = rounds.tick(now);
-      if (silent !== null) this.#verdicts.record(silent, Health.gone, NO_ANSWER);
+      if (silent !== null) this.#verdicts.recordSilence(silent);
     }
   }
 
@@ -257,7 +257,7 @@ export class PeerSearch {
     if (link === null) return true;
     if (link.isLastResort) return health === Health.serves && !this.#state.isTransferring;
     // A peer that answers pings has a working path. On a new connection, it would only start the slow calls again.
-    const isSamePeer = address === link.address && welcome.name === link.welcome.name;
+    const isSamePeer = address === link.address && isSameProcess(welcome, link.welcome);
     return health > this.#health() && !(isSamePeer && this.#health() === Health.slow);
   }
 
@@ -329,7 +329,8 @@ export class PeerSearch {
       },
       patienceMs: (silentDials) => {
         const hasChoice = endpoints().length + this.#addresses.nodes.length > 1;
-        if (!hasChoice && !this.hasEverConnected) return Infinity;
+        // A first dial to the only address is more likely slow than at a frozen proxy behind a balancer.
+        if (!hasChoice && !this.hasEverConnected) return growingPatienceMs(2 + silentDials);
         if (this.#health() === Health.serves) return PATIENT_MS;
         return growingPatienceMs(Math.floor(silentDials / endpoints().length));
       },
@@ -390,6 +391,10 @@ export class PeerSearch {
 /** All clients of a proxy search at the same moment, so their handshakes queue. More dials would only add to that. */
 const growingPatienceMs = (doublings: number): number =>
   Math.min(PATIENT_MS, IMPATIENT_MS * 2 ** doublings);
+
+/** All proxies on one port have the same default name. */
+const isSameProcess = (a: Welcome, b: Welcome): boolean =>
+  a.name === b.name && a.incarnation === b.incarnation;
 
 const rotate = (list: readonly string[], start: number): string[] => [
   ...list.slice(start),

@@ -74,8 +74,7 @@ export class Rounds {
 
   /** When `tick` and `advance` are due, or Infinity. */
   get dueAt(): number {
-    if (this.#awaited !== null)
-      return this.#patienceMs() === Infinity ? Infinity : this.#awaited.stopwatch.nextStepAt;
+    if (this.#awaited !== null) return this.#awaited.stopwatch.nextStepAt;
     if (this.#left.length > 0) return -Infinity;
     if (this.#rounds === 0) return this.#pace.beginsAt();
     return this.#roundEndedAt + this.#pauseFactor * this.#pace.pauseMs(this.#rounds);

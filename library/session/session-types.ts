@@ -86,7 +86,6 @@ export interface NewCall extends EncodedRequest {
 
 /** The id of a ping on a connection. The ids of calls begin at 1. */
 export const PING_ID = 0;
-export const NO_ANSWER = 'the server did not answer';
 
 export type LinkEvent =
   | { readonly type: 'connected'; readonly welcome: Welcome }

@@ -15,6 +15,11 @@ export class Verdicts {
     if (problem !== null) this.#problems.set(address, problem);
   }
 
+  /** Silence says less than any earlier problem, such as the transport's reason for giving up. */
+  recordSilence(address: string): void {
+    this.record(address, Health.gone, this.#problems.get(address) ?? 'the server did not answer');
+  }
+
   forgetProblem(address: string): void {
     this.#problems.delete(address);
   }

@@ -3,6 +3,7 @@
  * one, and its requests and replies pass through that filter.
  */
 import { asAdmitted, type Admitted } from '#core/admission/admission.js';
+import { randomUUID } from 'node:crypto';
 import type { Reply, Request, Welcome } from '#core/envelope/frames.js';
 import { ClientStreams, logRejections, type GrpcServer } from '#runtime/rpc/envelope/index.js';
 import type { Log } from '#runtime/telemetry/index.js';
@@ -34,9 +35,9 @@ export class EnvelopeStreams {
   constructor(server: GrpcServer, ports: EnvelopeStreamPorts) {
     this.#ports = ports;
     this.#hasFilters = ports.filterStream !== undefined;
+    const own = { incarnation: randomUUID(), ...(this.#hasFilters && { hasLocalSessions: true }) };
     this.#clients = new ClientStreams(server, {
-      welcome: () =>
-        this.#hasFilters ? { ...ports.welcome(), hasLocalSessions: true } : ports.welcome(),
+      welcome: () => ({ ...ports.welcome(), ...own }),
       refused: logRejections(ports.log, 'client-refused'),
       opened: (id, address) => this.#onOpened(id, address),
       requests: (id, requests) => this.#onRequests(id, requests),

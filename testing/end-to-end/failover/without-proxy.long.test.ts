@@ -4,6 +4,7 @@ import { rmSync } from 'node:fs';
 import { Relevo, RelevoError } from '#library/index.js';
 import { Addresses } from '#library/session/addresses.js';
 import { argumentsFor, LIBRARY_METHODS } from '#library/testing/library-methods.js';
+import { networkTransport } from '#library/transport.js';
 import { Relay } from '../../etcd/relay.js';
 import { afterTest, idleCluster, leaderOf, ownCluster, until, untilLive } from '../fixture.js';
 import { ADA, ownClusterWithUsers, READER, WITH_TLS_AND_USERS } from '../security/clusters.js';
@@ -55,6 +56,25 @@ test('behind a load balancer, a lock outlives a frozen proxy, and a connection t
   expect([await client.increment('n', 1, { lock }), client.peer?.name]).toEqual([1, second?.name]);
   balancer.dropResponses();
   expect([await client.increment('n', 1, { lock }), lock.signal.aborted]).toEqual([2, false]);
+});
+
+test('a proxy greets with a new incarnation after each start, because its name may be shared', async () => {
+  const { cluster, endpoint } = await ownCluster({ nodes: 1 });
+  const greet = (): Promise<string | undefined> =>
+    new Promise((resolve, reject) => {
+      const link = networkTransport('test', '', null).dial(endpoint, {
+        connected: ({ incarnation }) => resolve(incarnation),
+        lost: (reason) => reject(new Error(reason)),
+        replies: () => undefined,
+      });
+      afterTest(() => link.close());
+    });
+  const first = await greet();
+  expect(await greet()).toBe(first);
+  await cluster.kill('proxy');
+  await cluster.start('proxy');
+  await untilLive(cluster, 'proxy');
+  expect(await greet()).not.toBe(first);
 });
 
 test('a client that has made no call outlives its proxy', async () => {

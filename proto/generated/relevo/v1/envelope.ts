@@ -234,6 +234,8 @@ export interface Welcome {
   origin?: number | undefined;
   /** The `host:port` at which each member serves clients, separated by commas. */
   nodes?: string | undefined;
+  /** A new value after each start of a proxy. It tells apart proxies that share a name and a load balancer. */
+  incarnation?: string | undefined;
 }
 
 export interface Reply {
@@ -922,6 +924,7 @@ function createBaseWelcome(): Welcome {
     hasLocalSessions: undefined,
     origin: undefined,
     nodes: undefined,
+    incarnation: undefined,
   };
 }
 
@@ -962,6 +965,9 @@ export const Welcome: MessageFns<Welcome> = {
     }
     if (message.nodes !== undefined) {
       writer.uint32(98).string(message.nodes);
+    }
+    if (message.incarnation !== undefined) {
+      writer.uint32(106).string(message.incarnation);
     }
     return writer;
   },
@@ -1073,6 +1079,14 @@ export const Welcome: MessageFns<Welcome> = {
             }
 
             message.nodes = reader.string();
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.incarnation = reader.string();
             continue;
           }
         }

@@ -431,6 +431,16 @@ test('a client does not spin between proxies that answer pings, but refuse its c
   expect(servers.dials.length).toBeLessThan(20);
 });
 
+test('a client does not spin at a proxy that greets, and then ends each connection', () => {
+  const servers = connected();
+  for (let ms = 0; ms < 5_000; ms++) {
+    servers.report(servers.own, { type: 'lost', reason: 'reset', rejected: false });
+    servers.pass(1);
+  }
+  expect(servers.dials.length).toBeLessThan(20);
+  expect(servers.write().result).toBe('proxy');
+});
+
 test('the error of a client that reaches nothing names the proxy, and then each node', () => {
   const servers = connected().set('dead', 'proxy', 'ada', 'cy').set('silent', 'bob');
   expect(servers.write().message).toContain(

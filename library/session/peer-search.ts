@@ -358,8 +358,8 @@ export class PeerSearch {
   }
 
   #searchAt(): number {
-    if (this.#link === null || this.#changes === 0) return -Infinity;
-    return this.#link.foundAt + backoffMs(this.#backoff, this.#changes - 1);
+    if (this.#last === null || this.#changes === 0) return -Infinity;
+    return this.#last.foundAt + backoffMs(this.#backoff, this.#changes - 1);
   }
 
   #pauseMs(rounds: number): number {

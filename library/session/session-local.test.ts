@@ -37,6 +37,7 @@ const ISOLATED = { outcome: Outcome.notDone, code: 'no-leader' };
 test('with a write in flight, the client redials the same proxy five times, and then fails over', () => {
   const bench = withCallInFlight(RequestKind.write);
   for (let resets = 0; resets <= REDIALS_MAX; resets++) {
+    bench.pass(bench.config.retryMsMax);
     bench.lost();
     bench.connected(LOCAL);
   }

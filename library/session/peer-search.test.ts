@@ -202,6 +202,15 @@ describe('no request goes past a proxy', () => {
       expect(servers.usedNodes).toEqual([]);
     });
 
+    test('not even after a new connection to it', () => {
+      const servers = connected().set(behaviour, 'proxy');
+      servers.write();
+      servers.report(servers.own, { type: 'lost', reason: 'reset', rejected: false });
+      servers.pass(1_000);
+      expect(servers.set('dead', 'proxy').write().result).toBe('timeout');
+      expect(servers.usedNodes).toEqual([]);
+    });
+
     test('until it has served the client again', () => {
       const servers = connected().set(behaviour, 'proxy');
       servers.write();

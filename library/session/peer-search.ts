@@ -6,9 +6,12 @@
  * a second proxy, a name moves, or a NAT forgets a connection. So it also dials the address that it already uses.
  *
  * 1. The client keeps its *link* until a new connection is better (`#isBetter`), however bad the link is. A new
- *    connection shows its `Health` by answering a ping. Only a client without a link takes an endpoint untested.
+ *    connection shows its `Health` by answering a ping. From worst to best, a connection is `gone` (silent, stopping or
+ *    rejecting), `cutOff` (no leader), `slow` (it answers only pings), or it `serves`. A client without a link takes an
+ *    endpoint untested, unless it was rejected.
  * 2. It dials the endpoints unless its link leads to one of them, and serves.
- * 3. It dials the nodes only while its link does not serve, and each endpoint has failed (`#needsNode`).
+ * 3. It dials the nodes only while neither its link nor a new connection to any endpoint serves (`#needsNode`). It
+ *    never does after a rejection, or if the nodes have lost writes.
  * 4. It sends nothing to a node, not even a ping, unless the node belongs to the proxy's cluster (`#objectionTo`).
  *
  * Endpoints and nodes have separate `Rounds`, so nodes behind a firewall never delay the return to a proxy.
@@ -277,7 +280,9 @@ export class PeerSearch {
     if (this.#found?.id === id) this.#found = null;
     // An endpoint that has turned out to be a node must wait until the other endpoints have failed.
     if (objection !== null || wasEndpoint !== this.#isEndpoint(address)) this.#hangUp(id, now);
-    else if (wasEndpoint && this.#link === null) this.#judge(attempt, Health.serves, null, now);
+    // A greeting does not end a rejection, because a proxy between two clusters greets too.
+    else if (wasEndpoint && this.#link === null && !this.#isRejected)
+      this.#judge(attempt, Health.serves, null, now);
     else this.#ports.send(id, [emptyRequest(PING_ID, RequestKind.ping)]);
   }
 

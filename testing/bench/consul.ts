@@ -6,7 +6,7 @@ import { ClusterProcess, until } from '#tools/cluster/index.js';
 import { portsFrom, reservePorts } from '#tools/cluster/ports.js';
 import { PASSWORD } from './callers.js';
 import { GUARD } from './etcd/etcd-cluster.js';
-import type { System } from './systems.js';
+import type { System } from './system.js';
 
 interface Certificates {
   /** The path of the server's certificate and key, without their extensions. */

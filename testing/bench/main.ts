@@ -26,8 +26,8 @@ import {
   prepareSystem,
   systemsOf,
   type StartSystem,
-  type System,
 } from './systems.js';
+import type { System } from './system.js';
 import { measureRows } from './table/measurement.js';
 import { formatRows, type Measured } from './table/report.js';
 import { isOverHttp, ROWS, type Row } from './table/rows.js';

@@ -7,7 +7,8 @@ import type { Case } from './cases.js';
 import { answers } from './etcd/etcd-cluster.js';
 import { usageOf, type Usage } from './process-usage.js';
 import type { Sample } from './report.js';
-import type { StartSystem, System } from './systems.js';
+import type { System } from './system.js';
+import type { StartSystem } from './systems.js';
 import { takeTurns } from './turns.js';
 
 export interface Plan {

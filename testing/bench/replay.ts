@@ -13,7 +13,7 @@ import type { Load } from './callers.js';
 import type { Case } from './cases.js';
 import { findLeader, TIMEOUT_MS, waitUntilIdle, type Plan } from './measurement.js';
 import type { Sample } from './report.js';
-import type { System } from './systems.js';
+import type { System } from './system.js';
 import { takeTurns } from './turns.js';
 
 interface Subject {

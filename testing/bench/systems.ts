@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { CertificateDirectory } from '#runtime/tls/authority/index.js';
 import { TERMS } from '#runtime/tls/testing/certificates.js';
-import type { Relevo } from '#library/index.js';
 import { ClusterProcess, type Cluster } from '#tools/cluster/index.js';
 import { choosePort } from '#tools/cluster/ports.js';
 import { buildCommit } from './builds.js';
@@ -14,30 +13,7 @@ import { startConsul } from './consul.js';
 import { EtcdCluster, untilItAnswers } from './etcd/etcd-cluster.js';
 import { proxyFor } from './etcd/etcd-proxy.js';
 import { sumOfMetric } from './metrics.js';
-
-export interface System {
-  readonly endpoints: readonly string[];
-  /** The best API that it has for HTTP. */
-  readonly httpApi: HttpApi;
-  /** The addresses for maintenance: all members of etcd, also behind a proxy. */
-  readonly adminEndpoints: readonly string[];
-  /** The certificates of a client, if the system has TLS. */
-  readonly tlsDirectory: string | undefined;
-  /** The built commit whose library a Node program uses. Null: the system is only etcd, so it uses `etcd3`. */
-  readonly build: string | null;
-  readonly nodes: readonly ClusterProcess[];
-  readonly proxies: readonly ClusterProcess[];
-  leader(): Promise<ClusterProcess | null>;
-  /** Counts the watch streams at all members. Only etcd has it. */
-  watchStreams?(): Promise<number>;
-  /** Connects the library of the commit. This and `indexOf` exist only if the nodes are Relevo's. */
-  connect?(): Promise<Relevo>;
-  /** The index of the node's last such entry. Rejects if the node does not answer. */
-  indexOf?(node: ClusterProcess, index: 'committed' | 'applied'): Promise<number>;
-  /** Resolves when all nodes serve. */
-  waitUntilReady(): Promise<unknown>;
-  stop(): Promise<void>;
-}
+import type { System } from './system.js';
 
 /** Starts a system with its data and logs in `directory`. */
 export type StartSystem = (directory: string, options?: StartOptions) => Promise<System>;

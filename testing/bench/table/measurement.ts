@@ -11,7 +11,8 @@ import {
 } from '../callers.js';
 import { processesOf, startCpuClock, waitUntilIdle } from '../measurement.js';
 import type { Sample } from '../report.js';
-import { CONSUL, hasTls, isOurs, needsEtcd, type StartSystem, type System } from '../systems.js';
+import type { System } from '../system.js';
+import { CONSUL, hasTls, isOurs, needsEtcd, type StartSystem } from '../systems.js';
 import { takeTurns } from '../turns.js';
 import { isOverHttp, type Row } from './rows.js';
 

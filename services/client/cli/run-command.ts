@@ -109,9 +109,9 @@ function buildProgram(words: readonly string[], context: CommandContext): Parser
     .version(context.cli.version, '-V, --version')
     .configureHelp({
       minWidthToWrap: HELP_COLUMNS_MIN,
-      // With the aliases, this column would leave no room for the explanations.
+      // With the aliases, or a program after `--`, this column would leave no room for the explanations.
       subcommandTerm: (parser) =>
-        `${parser.name()} ${parser.usage().replace(/^\[options\] ?/, '')}`.trim(),
+        `${parser.name()} ${parser.usage().replaceAll(/^\[options\] ?| -- .*/g, '')}`.trim(),
     })
     .exitOverride()
     .configureOutput({

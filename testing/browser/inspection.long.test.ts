@@ -176,6 +176,14 @@ needsChromium('the dashboard', () => {
     await page.getByLabel('search keys').fill('newest');
     await watched.press('newest');
     await shows(valueOf(watched), 'the last entry');
+
+    for (const name of 'gh') await relevo.put(`wide/${name}`, `${name} `.repeat(500_000));
+    await watched.press('Open your cluster');
+    await watched.press('Cluster');
+    await watched.leader();
+    await watched.press('copy into playground');
+    await shows(page.locator('.toast'), /Nothing was copied.*takes 8 MiB/);
+    await page.getByRole('heading', { name: 'live' }).waitFor();
     await watched.end();
   }, 300_000);
 });

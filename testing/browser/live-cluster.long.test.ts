@@ -390,7 +390,7 @@ needsChromium('the dashboard', () => {
       await watched.sees(killed, 'down');
       const leader = await watched.leader();
       // The first list of the leader's files names a snapshot that a newer one has replaced.
-      const files = [{ path: 'snapshots/00000000000000000001.jsonl' }];
+      const files = [{ path: 'snapshots/00000000000000000001.jsonl', bytes: 100 }];
       const about = await watched.page.request.get(`${site.origin}/api/about`);
       const { nodes } = (await about.json()) as { nodes: { id: number; name: string }[] };
       const list = `**/api/files/${String(nodes.find(({ name }) => name === leader)?.id)}`;

@@ -26,8 +26,8 @@ test('the copy has each part of each file', async () => {
 });
 
 test('the copy is refused if the files are too large, or cannot be read', async () => {
-  await expect(readNodesForFork(nodeWith(2, 17 * 2 ** 20), STATUS)).rejects.toThrow(
-    'ada have more than 32 MiB',
+  await expect(readNodesForFork(nodeWith(2, 5 * 2 ** 20), STATUS)).rejects.toThrow(
+    '10 MiB of files together, and the playground takes 8 MiB',
   );
   const broken = { ...nodeWith(1, 6), readFile: () => Promise.reject(new Error('no answer')) };
   await expect(readNodesForFork(broken, STATUS)).rejects.toThrow('no answer');

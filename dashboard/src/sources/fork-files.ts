@@ -1,46 +1,54 @@
 /** Reads the files for a fork: a simulated cluster that continues from the state of the real one. */
 import type { ClusterStatus, MemberStatus } from '#proto/generated/relevo/v1/status.js';
+import { SCRIPT_LIMITS } from '#simulator/playground/index.js';
 import { t } from '../texts/translations.js';
 import type { DataFile, ForkedNode, Source } from './source.js';
 
-/** For each node. The browser holds the files of all nodes several times, and replays their logs. */
-const MIB_MAX = 32;
 const ATTEMPTS_MAX = 5;
+const MIB = 2 ** 20;
 
 type Files = Pick<Source, 'files' | 'readFile'>;
 
 /** Reads each file to its end, or rejects. Only a silent node gets no files, because nobody can read them. */
-export function readNodesForFork(
+export async function readNodesForFork(
   source: Files,
   { members }: ClusterStatus,
 ): Promise<readonly ForkedNode[]> {
-  return Promise.all(
-    members.map(async (member): Promise<ForkedNode> => {
-      const { node, name, status, state } = member;
-      const files = state === 'silent' ? [] : await readDirectory(source, member);
-      if (state !== 'up') return { node, name, files, down: true };
-      return { node, name, files, wasLeader: status?.role === 'leader' && files.length > 0 };
-    }),
-  );
-}
+  const list = async ({ node, state }: MemberStatus): Promise<readonly DataFile[]> =>
+    state === 'silent' ? [] : (await source.files(node)).filter(isNeededForRecovery);
+  const read = async (
+    { node, name, status, state }: MemberStatus,
+    needed: readonly DataFile[],
+  ): Promise<ForkedNode> => {
+    const files = await Promise.all(
+      needed.map(async ({ path }) => ({ path, text: await readWhole(source, node, path) })),
+    );
+    if (state !== 'up') return { node, name, files, down: true };
+    return { node, name, files, wasLeader: status?.role === 'leader' && files.length > 0 };
+  };
 
-/** Retries after an error, because a snapshot may have just replaced some of the listed files. */
-async function readDirectory(
-  source: Files,
-  { node, name }: MemberStatus,
-): Promise<ForkedNode['files']> {
   for (let attempt = 1; ; attempt += 1) {
-    const needed = (await source.files(node)).filter(isNeededForRecovery);
-    if (needed.reduce((sum, { bytes }) => sum + bytes, 0) > MIB_MAX * 2 ** 20)
-      throw new Error(t('the files of {name} have more than {size} MiB', { name, size: MIB_MAX }));
+    const lists = await Promise.all(members.map(list));
+    checkSize(lists.flat().map(({ bytes }) => bytes));
     try {
-      return await Promise.all(
-        needed.map(async ({ path }) => ({ path, text: await readWhole(source, node, path) })),
-      );
+      const nodes = await Promise.all(members.map((member, at) => read(member, lists[at] ?? [])));
+      // The files may have grown since they were listed.
+      checkSize(nodes.flatMap(({ files }) => files.map(({ text }) => text.length)));
+      return nodes;
     } catch (error) {
+      // A snapshot may have just replaced some of the listed files.
       if (attempt === ATTEMPTS_MAX) throw error;
     }
   }
+}
+
+function checkSize(sizes: readonly number[]): void {
+  const bytes = sizes.reduce((sum, each) => sum + each, 0);
+  if (bytes <= SCRIPT_LIMITS.filesMax) return;
+  const values = { size: Math.ceil(bytes / MIB), limit: SCRIPT_LIMITS.filesMax / MIB };
+  throw new Error(
+    t('the nodes have {size} MiB of files together, and the playground takes {limit} MiB', values),
+  );
 }
 
 async function readWhole(source: Files, node: number, path: string): Promise<string> {

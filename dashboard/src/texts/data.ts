@@ -366,10 +366,6 @@ export const DATA_TEXTS = {
     'bytes {first} a {end} de {bytes}',
     'octets {first} à {end} sur {bytes}',
   ],
-  'the files of {name} have more than {size} MiB': [
-    'los archivos de {name} ocupan más de {size} MiB',
-    'les fichiers de {name} dépassent {size} Mio',
-  ],
   '{path} has changed while it was read': [
     '{path} ha cambiado durante la lectura',
     '{path} a changé pendant la lecture',
@@ -448,5 +444,9 @@ export const DATA_TEXTS = {
   'The user {user} may not write here.': [
     'El usuario {user} no puede escribir aquí.',
     'L’utilisateur {user} ne peut pas écrire ici.',
+  ],
+  'the nodes have {size} MiB of files together, and the playground takes {limit} MiB': [
+    'los nodos suman {size} MiB de archivos, y el simulador admite {limit} MiB',
+    'les nœuds ont ensemble {size} Mio de fichiers, et le simulateur accepte {limit} Mio',
   ],
 } as const;

@@ -6,7 +6,7 @@ const memberOf = (node: number, role: string, term: number): MemberStatus =>
   ({ node, state: 'up', status: { node, role, term } }) as unknown as MemberStatus;
 
 const frameAt = (atMs: number, ...members: readonly MemberStatus[]): Frame => ({
-  status: { atMs, members } as unknown as ClusterStatus,
+  status: { atMs, members, links: [], proxies: [] } as unknown as ClusterStatus,
 });
 
 const times = ({ frames }: Timeline): readonly number[] => frames.map(({ status }) => status.atMs);
@@ -72,9 +72,7 @@ test('a past that loads late goes before the known frames', () => {
 });
 
 const LEADER = memberOf(1, 'leader', 1);
-const measuredAt = (atMs: number, member = LEADER): Frame => ({
-  status: { ...frameAt(atMs, member).status, links: [], proxies: [] },
-});
+const measuredAt = (atMs: number, member = LEADER): Frame => frameAt(atMs, member);
 const stateAt = (timeline: Timeline, ms: number) =>
   timeline.frames[timeline.frameIndexAt(ms)]?.status.members[0]?.state;
 
@@ -108,4 +106,19 @@ test('after two hours, a short outage is as long as it was, also in a recording'
   const moments = [10_249, 10_250, 10_999, 11_000, 20_500, 21_000, 600_123];
   for (const each of [timeline, timelineOf(...timeline.frames)])
     expect(moments.map((ms) => stateAt(each, ms)).join()).toBe('up,down,down,up,unknown,up,up');
+});
+
+test.each<[string, object]>([
+  ['a cut link', { links: [{ from: 1, to: 2, cut: true }] }],
+  ['a fault', { faults: [{ code: 'slow' }] }],
+  ['a violation', { broken: { code: 'two-leaders' } }],
+  ['a problem of a node', { members: [{ ...LEADER, problem: 'failed' }] }],
+  ['a proxy that is down', { proxies: [{ up: false }] }],
+])('thinning neither drops nor stretches %s', (_, change) => {
+  const timeline = new Timeline();
+  for (let atMs = 0; atMs < 1_500_000; atMs += 250) {
+    const isChanged = atMs >= 10_250 && atMs < 11_000;
+    timeline.add({ status: { ...measuredAt(atMs).status, ...(isChanged && change) } });
+  }
+  expect(times(timeline)).toEqual(expect.arrayContaining([10_000, 10_250, 10_750, 11_000]));
 });

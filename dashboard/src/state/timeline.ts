@@ -161,10 +161,18 @@ function beginsGap(last: ClusterStatus, { status, followsThinning }: Frame): boo
   return status.atMs - last.atMs > (isUnknown(status) ? GAP_DELAY_MS : REPORT_AGE_MS_MAX);
 }
 
-/** What the headline says about a frame, as a text to compare. */
+/** What the headline and the banners say about a frame, as a text to compare. */
 function outline(frame: Frame): string {
-  const { members, health } = frame.status;
-  return JSON.stringify([findLeadership(frame), members.map(({ state }) => state), health]);
+  const { members, links, proxies, health, faults, broken } = frame.status;
+  return JSON.stringify([
+    findLeadership(frame),
+    members.map(({ state, problem }) => [state, problem]),
+    links.map(({ cut }) => cut),
+    proxies.map(({ up, leader }) => [up, leader]),
+    health,
+    faults,
+    broken,
+  ]);
 }
 
 /** The highest term of all running nodes, and the leader of that term. */

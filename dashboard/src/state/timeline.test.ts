@@ -122,3 +122,11 @@ test.each<[string, object]>([
   }
   expect(times(timeline)).toEqual(expect.arrayContaining([10_000, 10_250, 10_750, 11_000]));
 });
+
+test('after two hours, each moment has a frame of at most 20 s before', () => {
+  const timeline = new Timeline();
+  for (let atMs = 0; atMs < 7_200_000; atMs += 250) timeline.add(measuredAt(atMs));
+  const all = times(timeline);
+  expect(all[0]).toBe(0);
+  expect(Math.max(...all.map((atMs, at) => atMs - (all[at - 1] ?? 0)))).toBeLessThan(20_000);
+});

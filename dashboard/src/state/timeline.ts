@@ -20,6 +20,8 @@ import { isUnknown, unknownAt } from './unknown-status.js';
 const FRAMES_MAX = 3_000;
 /** The number of newest frames that are never thinned out. */
 const RECENT_FRAMES = 1_500;
+/** Thinning leaves one or two frames in each of this many equal parts of the old time. */
+const OLD_STEPS = 400;
 /** If thinning leaves more old frames than this, the oldest are dropped. */
 const OLD_FRAMES_MAX = 1_200;
 const LINES_MAX = 5_000;
@@ -139,18 +141,23 @@ export class Timeline {
     this.periods = this.periods.filter(({ fromMs }) => fromMs < atMs);
   }
 
-  /** Removes every other old frame, but none next to a change. So even a short outage stays as long as it was. */
+  /** Spreads the old frames evenly, but removes none next to a change. So a short outage stays as long as it was. */
   #thinOutOldFrames(): void {
     const old = this.frames.slice(0, -RECENT_FRAMES);
     const outlines = old.map(outline);
-    const isSpare = (index: number): boolean =>
-      index % 2 === 1 &&
-      outlines[index - 1] === outlines[index] &&
-      outlines[index + 1] === outlines[index];
-    const kept = old.flatMap((frame, index): Frame[] => {
-      if (isSpare(index)) return [];
-      return [isSpare(index - 1) ? { ...frame, followsThinning: true } : frame];
-    });
+    const timeAt = (index: number): number => old[index]?.status.atMs ?? Infinity;
+    const stepMsMax = (timeAt(old.length - 1) - timeAt(0)) / OLD_STEPS;
+    const kept: Frame[] = [];
+    let lastKept = -1;
+    for (const [index, frame] of old.entries()) {
+      const isSpare =
+        outlines[index - 1] === outlines[index] &&
+        outlines[index + 1] === outlines[index] &&
+        timeAt(index + 1) - timeAt(lastKept) <= stepMsMax;
+      if (isSpare) continue;
+      kept.push(lastKept < index - 1 ? { ...frame, followsThinning: true } : frame);
+      lastKept = index;
+    }
     this.frames = [...kept.slice(-OLD_FRAMES_MAX), ...this.frames.slice(-RECENT_FRAMES)];
   }
 }

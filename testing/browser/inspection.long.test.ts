@@ -54,8 +54,29 @@ needsChromium('the dashboard', () => {
     await shows(dialog, /can never join again.*needs 2 of 2 nodes/);
     await page.keyboard.press('k');
     await watched.press('cancel');
+
+    const deleteTyped = async (key: string): Promise<void> => {
+      await page.locator('#key').fill(key);
+      await watched.press('delete');
+    };
+    const outcome = page.locator('.key-form output');
+    await deleteTyped('job/a1');
+    await shows(dialog, 'A program holds this lock');
+    await watched.press('cancel');
+    await page.route('**/kv/range', (route) => route.abort());
+    await deleteTyped('job/a1');
+    await shows(dialog, 'could not be checked for a lock');
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+    await watched.press('cancel');
     expect(actions).toEqual([]);
-    await watched.end();
+
+    await deleteTyped('job/a1');
+    await watched.press('delete 1 key');
+    await shows(outcome, 'Deleted job/a1');
+    await other.put('job/a2', 'no lease');
+    await deleteTyped('job/a2');
+    await shows(outcome, 'Deleted job/a2');
+    await watched.end(/net::ERR_FAILED/);
   }, 300_000);
 
   test('a history tells times to live, expiries, leases and compactions', async () => {

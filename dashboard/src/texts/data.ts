@@ -389,6 +389,10 @@ export const DATA_TEXTS = {
       'Hay programas en marcha que tienen aquí {keys}, para un bloqueo, una elección o un registro. Otro programa puede tomar el relevo al instante, aunque el primero siga trabajando.',
       'Des programmes en marche détiennent ici {keys}, pour un verrou, une élection ou un enregistrement. Un autre peut prendre le relais aussitôt, même si le premier travaille encore.',
     ],
+  'This key could not be checked for a lock. A program that holds it loses it.': [
+    'No se pudo comprobar si esta clave es un bloqueo. Un programa que la tenga la perderá.',
+    'Impossible de vérifier si cette clé est un verrou. Un programme qui la détient la perdra.',
+  ],
   'These keys are too many to check for locks. A program that holds one loses it.': [
     'Son demasiadas claves para buscar bloqueos. Un programa que tenga uno lo perderá.',
     'Ces clés sont trop nombreuses pour y chercher des verrous. Un programme qui en détient un le perdra.',

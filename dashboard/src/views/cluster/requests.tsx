@@ -9,7 +9,7 @@ import { fromText } from '../../data/bytes.js';
 import { NO_LEASE, singleKey } from '../../data/key-store.js';
 import { NO_NODE, type Source } from '../../sources/source.js';
 import { applyAction } from '../../state/commands.js';
-import { live, typedPairs } from '../../state/data.js';
+import { live, typedPairs, writer } from '../../state/data.js';
 import {
   calls,
   cursor,
@@ -23,7 +23,10 @@ import {
 } from '../../state/store.js';
 import { TRAFFIC_PREFIX, trafficCounts } from '../../state/traffic.js';
 import { t, translate } from '../../texts/translations.js';
+import { DeleteTypedKey, findDoubt, type Doubt } from '../data/deletion.js';
 import { tellAnswer, type Sentence } from './sentences.js';
+
+type Request = CallStatus['action'];
 
 /** `member` is the selected node. */
 export function KeyForm({ member }: { member: MemberStatus | undefined }) {
@@ -44,7 +47,7 @@ export function KeyForm({ member }: { member: MemberStatus | undefined }) {
   const lastRequestNumber = useRef(0);
   // `once` skips the client session, whose opening needs a log entry that an isolated leader could not commit.
   const once = via !== 'proxy';
-  const send = async (action: CallStatus['action']): Promise<void> => {
+  const send = async (action: Request): Promise<void> => {
     lastRequestNumber.current += 1;
     const requestNumber = lastRequestNumber.current;
     setAnswer(waiting());
@@ -54,6 +57,22 @@ export function KeyForm({ member }: { member: MemberStatus | undefined }) {
     if (requestNumber !== lastRequestNumber.current) return;
     // In the playground, nobody has answered yet: the result comes later, with its call.
     setAnswer(result.ok && result.servedBy === undefined ? null : tellAnswer(action, result));
+  };
+  const [question, setQuestion] = useState<{ doubt: Doubt; action: Request } | null>(null);
+  // No later write may overtake a deletion that waits for its check.
+  const [isChecking, setIsChecking] = useState(false);
+  const isDisabled = key === '' || isChecking;
+  const etcd = writer.value;
+  const sendOrAsk = async (action: Request): Promise<void> => {
+    if (action.type !== 'delete' || etcd === null || isDisconnected.value) return send(action);
+    setAnswer(waiting());
+    setIsChecking(true);
+    const doubt = await findDoubt(etcd, fromText(action.key));
+    setIsChecking(false);
+    if (source.value !== by) return;
+    if (doubt === null) return send(action);
+    setAnswer(null);
+    setQuestion({ doubt, action });
   };
   return (
     <form
@@ -72,15 +91,15 @@ export function KeyForm({ member }: { member: MemberStatus | undefined }) {
         <span>{t('value')}</span>
         <input value={value} onInput={(event) => setValue(event.currentTarget.value)} id="value" />
       </label>
-      <button type="submit" class="accent" disabled={key === ''}>
+      <button type="submit" class="accent" disabled={isDisabled}>
         {t('set')}
       </button>
       {(isDetailed.value ? (['get', 'delete'] as const) : (['get'] as const)).map((type) => (
         <button
           key={type}
           type="button"
-          disabled={key === ''}
-          onClick={() => void send({ type, key, via, ...(type === 'delete' && { once }) })}
+          disabled={isDisabled}
+          onClick={() => void sendOrAsk({ type, key, via, ...(type === 'delete' && { once }) })}
         >
           {t(type)}
         </button>
@@ -96,6 +115,17 @@ export function KeyForm({ member }: { member: MemberStatus | undefined }) {
         </label>
       )}
       <output class={shown?.tone}>{shown?.text}</output>
+      {question && etcd && (
+        <DeleteTypedKey
+          etcd={etcd}
+          doubt={question.doubt}
+          onDelete={() => {
+            setQuestion(null);
+            void send(question.action);
+          }}
+          onClose={() => setQuestion(null)}
+        />
+      )}
     </form>
   );
 }

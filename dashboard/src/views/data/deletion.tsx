@@ -1,6 +1,6 @@
 /**
- * The dialogs in which the user confirms the deletion of a key, or of all keys with a prefix. Nothing is deleted if one
- * of the keys was written after the dialog loaded it.
+ * The dialogs in which the user confirms the deletion of a key, or of all keys with a prefix. The Data view deletes
+ * nothing if one of the keys was written after the dialog loaded it.
  */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
@@ -14,7 +14,7 @@ import { showToast } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
 import { Dialog } from '../widgets/dialog.js';
-import { CandidatesWarning, DeletionWarning, isCandidate } from './locks.js';
+import { CandidatesWarning, DeletionWarning, endsWithLeaseId, isCandidate } from './locks.js';
 import { ErrorNotice } from './login.js';
 import { Shown } from './shown.js';
 
@@ -58,6 +58,44 @@ export function DeleteKey({ etcd, original, onClose }: Props & { original: Pair 
             )
           }
         </Shown>
+      )}
+    </Confirmation>
+  );
+}
+
+/** Why the deletion of a typed key needs a question. `pair` is null if the key could not be read. */
+export interface Doubt {
+  readonly name: Bytes;
+  readonly pair: Pair | null;
+  readonly error: unknown;
+}
+
+/** Returns null unless a program may hold the key. Most keys are not even read, so their deletion does not wait. */
+export async function findDoubt(etcd: Etcd, name: Bytes): Promise<Doubt | null> {
+  if (!endsWithLeaseId(name)) return null;
+  try {
+    const { pairs } = await readLatest(etcd, { ...singleKey(name), limit: 1, withValues: true });
+    const pair = pairs.find(isCandidate);
+    return pair === undefined ? null : { name, pair, error: null };
+  } catch (error) {
+    return { name, pair: null, error };
+  }
+}
+
+export function DeleteTypedKey({
+  etcd,
+  doubt: { name, pair, error },
+  onDelete,
+  onClose,
+}: Props & { doubt: Doubt; onDelete: () => void }) {
+  return (
+    <Confirmation name={name} count={1} error={error} onDelete={onDelete} onClose={onClose}>
+      {pair === null ? (
+        <p class="notice warning">
+          {t('This key could not be checked for a lock. A program that holds it loses it.')}
+        </p>
+      ) : (
+        <DeletionWarning etcd={etcd} pair={pair} />
       )}
     </Confirmation>
   );

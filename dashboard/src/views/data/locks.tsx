@@ -24,6 +24,9 @@ interface Props {
   readonly pair: Pair;
 }
 
+/** Whether the key could be that of a candidate, judged by its name alone. */
+export const endsWithLeaseId = (key: Bytes): boolean => /\/-?[0-9a-f]{1,16}$/.test(key);
+
 export const isCandidate = ({ key, lease }: Pair): boolean =>
   lease !== NO_LEASE && key.endsWith(`/${hexId(lease)}`);
 

@@ -164,6 +164,8 @@ export class PeerSearch {
     if (this.#found !== null && !this.#isBetter(this.#found)) this.#hangUp(this.#found.id, now);
     if (this.#found !== null) return;
 
+    this.#endpointRounds.keepOnly(this.#addresses.endpoints, now);
+    this.#nodeRounds.keepOnly(this.#addresses.nodes, now);
     this.#endpointRounds.advance(now);
     if (this.#needsNode()) this.#nodeRounds.advance(now);
     else this.#nodeRounds.stop();

@@ -80,6 +80,13 @@ export class Rounds {
     return this.#roundEndedAt + this.#pauseFactor * this.#pace.pauseMs(this.#rounds);
   }
 
+  /** Gives up the other addresses. An endpoint may turn out to be a node, and a node may leave the cluster. */
+  keepOnly(addresses: readonly string[], now: number): void {
+    this.#left = this.#left.filter((address) => addresses.includes(address));
+    const others = this.#attempts.filter(({ address }) => !addresses.includes(address));
+    for (const { id } of others) this.hangUp(id, now);
+  }
+
   /** Dials the next address, if that is due. */
   advance(now: number): void {
     if (this.#awaited !== null || now < this.dueAt) return;

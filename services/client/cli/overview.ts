@@ -12,9 +12,7 @@ const FIRST_STEPS =
 export function formatShellOverview(program: string): string {
   return [
     `Usage: ${program} [options] [command]    (no command: a prompt)`,
-    '',
     ...GROUPS.map((group) => (group.isForPrompt ? formatNames(group) : formatGroup(group))),
-    '',
     'Common options: --endpoints HOST:PORT, --user NAME[:PASSWORD], -o json',
     `${MORE_HELP}\n`,
   ].join('\n');

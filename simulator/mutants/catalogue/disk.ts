@@ -25,7 +25,7 @@ export const DISK_BUGS: readonly Mutant[] = [
     what: 'A file replaces another one before its own contents are synced.',
     rule: 'storage syncsBeforeRename (rule 32)',
     source: 'ALICE (OSDI ’14); the ext4 zero-length files of 2009',
-    symptom: 'the start is refused',
+    symptom: 'This is damage: a crash cannot cause it',
     hunt: { by: 'crash states', rules: { syncsBeforeRename: () => false }, history: 'vote' },
   },
   {

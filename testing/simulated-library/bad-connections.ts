@@ -1,6 +1,6 @@
 /** Spoils the connections to a healthy cluster, but no address. No call may fail. */
 import type { Program } from './program.js';
-import { CALM_MS, expectCallsToSucceed } from './without-proxy.js';
+import { callFromEach, CALM_MS, expectCallsToSucceed } from './without-proxy.js';
 import { BALANCER, type LibraryWorld } from './world.js';
 
 /** A proxy has noticed by then that it reaches no node. */
@@ -15,6 +15,8 @@ export async function outliveConnections(
   all: readonly Program[],
 ): Promise<void> {
   const programs = all.filter(({ isOpen, setup }) => isOpen && setup === 'right');
+  // Enabling logins ends all sessions, and a program learns that only by a call.
+  await callFromEach(world, programs);
   await world.advance(CALM_MS);
   await world.random.pick([forgetConnections, spoilProxyBehindBalancer, slowDownLines])(
     world,
@@ -63,6 +65,8 @@ async function spoilProxyBehindBalancer(
 }
 
 async function slowDownLines(world: LibraryWorld, all: readonly Program[]): Promise<void> {
+  // A session ends during an upload that takes longer than its timeout (docs/limits.md).
+  if (world.plan.sessionTimeoutMs <= LARGE_BYTES / SLOW_BYTES_PER_MS) return;
   // One large value is enough, and keeps the seed short.
   const programs = all.slice(0, 1);
   for (const { host } of programs) host.line.bytesPerMs = SLOW_BYTES_PER_MS;

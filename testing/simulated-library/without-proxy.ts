@@ -69,7 +69,7 @@ export async function expectCallsToSucceed(
   return [...errors.values()].includes(null);
 }
 
-async function callFromEach(world: LibraryWorld, programs: readonly Program[], value = '') {
+export async function callFromEach(world: LibraryWorld, programs: readonly Program[], value = '') {
   const errors = new Map<Program, RelevoError | null>();
   for (const program of programs) {
     const { client, host } = program;

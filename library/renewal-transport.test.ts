@@ -78,6 +78,13 @@ test('a renewal behind a transfer goes over a second link, until the first is fr
   expect([second.sent, second.isClosed]).toEqual([[2, 3], true]);
 });
 
+test('the keep-alive of the session goes over the second link too', () => {
+  const { link, openSecond } = waiting(0);
+  link.send([{ ...emptyRequest(3, RequestKind.keepAlive), timeoutMs: 6_400 }]);
+  jest.advanceTimersByTime(800);
+  expect(openSecond().sent).toEqual([2, 3]);
+});
+
 test('no second link is dialled for a renewal that is not late, or that waits for something else', () => {
   const early = waiting(799);
   early.first.receiving?.();

@@ -5,9 +5,16 @@
  *
  * So if a renewal is late while its link is busy, a copy goes over a second link to the same address, which carries
  * nothing else. Renewing twice does no harm, and the session ignores the second answer. The session sees one link.
+ * The keep-alive of the session counts as a renewal. Otherwise the session would end during a very long upload.
  */
 import { METHODS } from '#core/api/methods.js';
-import { Outcome, type Reply, type Request, type Welcome } from '#core/envelope/frames.js';
+import {
+  Outcome,
+  RequestKind,
+  type Reply,
+  type Request,
+  type Welcome,
+} from '#core/envelope/frames.js';
 import type { ClusterMark } from './addresses.js';
 
 /** A renewal is late after this time, or after this part of its timeout. The rest is for dialling on a full line. */
@@ -53,7 +60,8 @@ export class RenewalLink {
   /** These requests were sent on the first link. */
   onSent(requests: readonly Request[], now: number): void {
     for (const request of requests) {
-      if (request.method !== METHODS.LeaseKeepAlive.number) continue;
+      const renewsSession = request.kind === RequestKind.keepAlive;
+      if (!renewsSession && request.method !== METHODS.LeaseKeepAlive.number) continue;
       const lateAt = now + Math.min(LATE_MS_MAX, request.timeoutMs * LATE_FRACTION);
       this.#renewals.set(request.id, {
         request,

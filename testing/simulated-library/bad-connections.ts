@@ -65,8 +65,9 @@ async function spoilProxyBehindBalancer(
 }
 
 async function slowDownLines(world: LibraryWorld, all: readonly Program[]): Promise<void> {
-  // A session ends during an upload that takes longer than its timeout (docs/limits.md).
-  if (world.plan.sessionTimeoutMs <= LARGE_BYTES / SLOW_BYTES_PER_MS) return;
+  // The simulated transport has no second link for renewals, so a short session or login would end during the upload.
+  const { sessionTimeoutMs, hasUsers } = world.plan;
+  if (hasUsers === true || sessionTimeoutMs <= LARGE_BYTES / SLOW_BYTES_PER_MS) return;
   // One large value is enough, and keeps the seed short.
   const programs = all.slice(0, 1);
   for (const { host } of programs) host.line.bytesPerMs = SLOW_BYTES_PER_MS;

@@ -42,7 +42,11 @@ export class Line {
       },
       updated: (welcome) => down?.([], () => events.updated?.(welcome)),
       replies: (replies) => down?.(replies, () => events.replies(replies)),
-      lost: (reason, rejected) => down?.([], () => events.lost(reason, rejected)),
+      lost: (reason, rejected) => {
+        // The end of a dial waits behind no data.
+        if (isGreeted) down?.([], () => events.lost(reason, rejected));
+        else ifAlive(() => events.lost(reason, rejected));
+      },
     });
     return {
       send: (requests) => up?.(requests, () => link.send(requests)),

@@ -20,7 +20,6 @@ import {
   type OperationResult,
   type Range,
   type RangeResult,
-  type Refused,
   type Txn,
   type TxnPart,
   type WriteOperation,
@@ -138,20 +137,14 @@ export class Replies {
     return reply;
   }
 
-  /** Adds the reply to a read that fits into one message. */
-  read(to: Reader, operation: Operation, result: OperationResult | Refused): void {
-    if (result.kind === 'refused') {
-      this.refused(to, result);
-    } else if (operation.kind === 'range' && result.kind === 'range') {
-      this.response(to, encodeResponse(operation, result), to.linearizable);
-    } else {
-      this.#addResult(to, operation, result, to.linearizable);
-    }
-  }
-
-  /** Adds the follower's half of a parallel read. Only the proxy can tell whether it is linearizable. */
-  unconfirmedRead(to: Requester, range: Range, result: RangeResult, evidence: ReadEvidence): void {
-    this.response(to, encodeResponse(range, result), false).evidence = evidence;
+  /** Adds the reply to a read in one message. With `evidence`, only the proxy can tell whether it is linearizable. */
+  read(to: Reader, operation: Operation, result: OperationResult, evidence?: ReadEvidence): void {
+    const linearizable = to.linearizable && evidence === undefined;
+    const reply =
+      operation.kind === 'range' && result.kind === 'range'
+        ? this.response(to, encodeResponse(operation, result), linearizable)
+        : this.#addResult(to, operation, result, linearizable);
+    reply.evidence = evidence;
   }
 
   /** Adds one part of a long answer. */

@@ -9,7 +9,7 @@ import {
   type Summary,
 } from '#core/events/limiter.js';
 import { phrase, type Phrase } from '#core/events/phrase.js';
-import type { AnyOperation, Range, RangeResult, Store } from '#core/kv/index.js';
+import type { AnyOperation, Operation, OperationResult, Store } from '#core/kv/index.js';
 import type { Request } from '#core/envelope/frames.js';
 import type { Ports } from './ports.js';
 
@@ -42,10 +42,11 @@ export class RequestEvents {
    * The state of a parallel read may also be from before authentication was enabled. So the line names only a key that
    * exists in such a state: everybody could read that key.
    */
-  onParallelRead(range: Range, { pairs }: RangeResult, store: Store): void {
-    if (isPolling(range) || !this.#limiter.admit('read', this.#now)) return;
-    const showsKey = !store.auth.enabled && pairs[0]?.key === range.key;
-    const values = { ...nameOperation(range, showsKey), index: store.appliedIndex };
+  onParallelRead(operation: Operation, result: OperationResult, store: Store): void {
+    const isRange = operation.kind === 'range' && result.kind === 'range';
+    if ((isRange && isPolling(operation)) || !this.#limiter.admit('read', this.#now)) return;
+    const showsKey = isRange && !store.auth.enabled && result.pairs[0]?.key === operation.key;
+    const values = { ...nameOperation(operation, showsKey), index: store.appliedIndex };
     this.#report(phrase('parallel-read-answered', values));
   }
 

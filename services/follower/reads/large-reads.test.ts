@@ -10,7 +10,7 @@ import {
   type Reply,
   type Request,
 } from '#core/envelope/frames.js';
-import { encode } from '#core/protobuf/index.js';
+import { decode, encode } from '#core/protobuf/index.js';
 import { Position } from '#proto/generated/messages.js';
 import type { Ports } from '#services/replica/ports.js';
 import { ReplicaCounters } from '#services/replica/replica-counters.js';
@@ -20,6 +20,7 @@ import { replicaConfig } from '#services/replica/testing/config.js';
 
 const CLIENT = 7;
 const MEBIBYTE = 2 ** 20;
+const WATCH = encodeRequest('Watch', { createRequest: { key: 'k' } });
 
 const keyOf = (n: number): string => `k${String(n).padStart(3, '0')}`;
 
@@ -211,8 +212,25 @@ test.each<[string, Partial<NodeContext>, Partial<Request>]>([
     { position: encode(Position, { revision: 1, nextKey: 'k', messages: 1 }) },
   ],
   ['without the flag', {}, { takesEvidence: undefined }],
+  [
+    'that is a watch from another history',
+    {},
+    { ...WATCH, position: encode(Position, { seenRevision: 9 }) },
+  ],
 ])('a parallel read %s waits for ReadIndex', (_, context, request) => {
   const bench = new Bench(new Store(), context);
   expect(bench.askInParallel(request)).toBeUndefined();
   expect(bench.handler.reads.closeBatch()).not.toBeNull();
 });
+
+test.each([0, 9])(
+  'a parallel watch with the minimum revision %i begins after it',
+  (minRevision) => {
+    const bench = new Bench(filled(2, 1));
+    const { position = new Uint8Array(), evidence } =
+      bench.askInParallel({ ...WATCH, minRevision }) ?? {};
+    expect(decode(Position, position).revision).toBe(Math.max(3, minRevision) + 1);
+    // With a minimum revision, a watch needs no leader.
+    expect(evidence !== undefined).toBe(minRevision === 0);
+  },
+);

@@ -1,5 +1,5 @@
 /**
- * Sends large ranges, long transactions and snapshots to clients in parts, for `ReadHandler`. Each event sends one
+ * Sends large ranges, long transactions and snapshots to clients in parts, for `ReadAnswers`. Each event sends one
  * slice: one part of a long answer, or several short answers. Callers take turns, also behind a proxy, so a large read
  * delays neither other clients nor heartbeats.
  *
@@ -383,8 +383,4 @@ export function bytesOfPairs({ pairs }: RangeResult): number {
   let bytes = 0;
   for (const pair of pairs) bytes += dataBytesOf(pair);
   return bytes;
-}
-
-export function isRange(read: WaitingRead): read is WaitingRead & { readonly operation: Range } {
-  return read.operation.kind === 'range';
 }

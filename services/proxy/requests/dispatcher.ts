@@ -3,18 +3,14 @@
  *
  * A request goes to the node that write routing or read balancing picks. If they pick no node, the request waits in the
  * election queue. It returns to the queue if its node fails, or rejects it as "not the leader". It ends with the reply
- * of a node, or with a timeout. Times are milliseconds on the router's clock.
+ * of a node (node-replies.ts), or with a timeout (request-timeouts.ts). Times are milliseconds on the router's clock.
  *
  * `phaseOf` says where a request is. A request is *settled* when its client has the result, or has left. Its attempt
  * may then still be open at a node, and the dispatcher drops the reply.
  */
-import { restateAsUnknown } from '#core/api/messages.js';
 import { failure, Outcome, RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
-import { hidesEarlierAttempt } from '#core/envelope/refusals.js';
 import { mayWaitLong, effectiveTimeoutMs } from '#core/envelope/timeouts.js';
 import { CREDIT_MAX } from '#core/envelope/outgoing-calls.js';
-import { readRevision } from '#core/api/read-revision.js';
-import { check } from '#core/invariants/checks.js';
 import type { RouterParts } from '../router-parts.js';
 import type { TrackedNode } from '../health.js';
 import type { RouterRules } from '../rules.js';
@@ -24,14 +20,12 @@ import * as replies from './error-replies.js';
 import { exceedsLossLimit, mustWaitForMajority } from './lost-attempts.js';
 import { LostWrites } from './lost-writes.js';
 import { MonotonicReads } from './monotonic-reads.js';
+import { mayRetry, NodeReplies } from './node-replies.js';
 import { ParallelReads, type HeldReply } from './parallel-reads.js';
-import { ClientLink, PendingRequest, copyWithId } from './pending-request.js';
+import { ClientLink, PendingRequest } from './pending-request.js';
+import { RequestTimeouts } from './request-timeouts.js';
 import { classifyRequest, isIdempotent, type RequestType } from './request-type.js';
 
-/** A timeout may be late by this time, so that one sweep over all requests finds many expired requests. */
-const SWEEP_INTERVAL_MS_MIN = 10;
-/** With very many requests, sweeps are rarer, so that they leave time for other work. */
-const SWEPT_REQUESTS_PER_MS_MAX = 200;
 /** A read request is copied if its receive buffer is larger than this, the size of one chunk from a socket. */
 const PINNED_BYTES_MAX = 64 * 1024;
 
@@ -46,13 +40,6 @@ type Phase =
 function phaseOf({ node, isServed }: PendingRequest): Phase {
   if (node === null) return 'in-proxy';
   return isServed ? 'streaming' : 'sent';
-}
-
-/** What one sweep for timeouts has found so far. */
-interface Sweep {
-  expiredCount: number;
-  /** The earliest expiry among the requests that stay. */
-  nextExpiry: number;
 }
 
 export class Dispatcher {
@@ -70,7 +57,8 @@ export class Dispatcher {
   readonly #work: RouterWork;
   readonly #report: Report;
   readonly #sessionLink = new ClientLink({ kind: 'proxy-session' });
-  #sweepAt = Infinity;
+  readonly #replies: NodeReplies;
+  readonly #timeouts: RequestTimeouts;
   #arrivalCount = 0;
 
   constructor(
@@ -84,6 +72,16 @@ export class Dispatcher {
     this.lostWrites = new LostWrites(rules, report);
     this.monotonicReads = new MonotonicReads(rules, parts);
     this.parallelReads = new ParallelReads(config, rules, parts.writes);
+    const { counters, lostWrites, monotonicReads } = this;
+    this.#replies = new NodeReplies({
+      rules,
+      health: parts.health,
+      clients,
+      counters,
+      lostWrites,
+      monotonicReads,
+    });
+    this.#timeouts = new RequestTimeouts(config, parts, clients, counters);
     this.#config = config;
     this.#rules = rules;
     this.#parts = parts;
@@ -95,7 +93,7 @@ export class Dispatcher {
   /** When `processWaiting` must look for requests that have timed out, or keep the proxy's session alive. */
   get deadline(): number {
     return Math.min(
-      this.#sweepAt,
+      this.#timeouts.deadline,
       this.#clients.proxySession.keepAliveAt,
       this.monotonicReads.deadline,
       this.parallelReads.deadline,
@@ -146,17 +144,12 @@ export class Dispatcher {
     }
 
     node.recordReply(pending.type === 'write' ? 'write' : 'read', now);
-    if (pending.awaitsPing) {
-      // Only the first message of a watch is held. The next attempt has no ping, and so needs no holding.
-      if (reply.more) node.requests.withdraw(pending);
-      else node.requests.complete(pending);
-      if (!pending.isSettled) this.#enqueue(pending, now);
-    } else if (!reply.more) this.#receiveResult(node, pending, reply, now);
-    else if (reply.evidence === undefined) this.#receiveStreamMessage(node, pending, reply, now);
-    else {
-      pending.awaitsPing = true;
-      this.parallelReads.hold({ follower: node, pending, reply }, now);
-    }
+    const { isHeld } = pending;
+    if (!reply.more) node.requests.complete(pending);
+    // Only one reply of an attempt is held. A second one, such as the first change of a watch, would overtake it.
+    if (isHeld) this.#repeatWithReadIndex(node, pending, now);
+    else if (reply.evidence === undefined) this.#passOn(node, pending, reply, now);
+    else this.parallelReads.hold({ follower: node, pending, reply }, now);
   }
 
   closeClient(connection: RouterClient): void {
@@ -179,7 +172,7 @@ export class Dispatcher {
       requests += 1;
       // The node may have applied the request without answering it.
       pending.mayHaveHappened = true;
-      if (this.#mayRetry(pending)) this.#enqueue(pending, now);
+      if (mayRetry(pending, this.#rules)) this.#enqueue(pending, now);
       else this.#clients.settle(pending, replies.connectionLost(pending, node.id), now);
     }
 
@@ -192,11 +185,7 @@ export class Dispatcher {
    * event. Returns true if the limit for one event has left work undone.
    */
   processWaiting(now: number): boolean {
-    for (const held of this.parallelReads.takeDecided(now)) {
-      if (held.reply.more) this.#endParallelWatch(held, now);
-      else this.#endParallelRead(held, now);
-    }
-
+    for (const held of this.parallelReads.takeDecided(now)) this.#endParallelRead(held, now);
     if (this.lostWrites.refusal !== null) this.#refuseOpenRequests(now);
 
     const isStopping = this.#clients.refuses === 'everybody';
@@ -204,7 +193,7 @@ export class Dispatcher {
     const hasMoreToReject = isRefusing && this.#rejectUnsent(now);
 
     for (const pending of this.monotonicReads.takeBackInOutage(now)) this.#enqueue(pending, now);
-    if (now >= this.#sweepAt) this.#sweepTimeouts(now);
+    if (now >= this.#timeouts.deadline) this.#timeouts.sweep(now);
 
     const due = this.#clients.proxySession.takeDueRequest(isStopping, now);
     if (due !== null) this.#enqueue(this.#createPending(this.#sessionLink, due, 'write', now), now);
@@ -223,12 +212,7 @@ export class Dispatcher {
     this.#clients.proxySession.checkInvariants(unsettled);
     this.monotonicReads.checkInvariants(unsettled);
     this.parallelReads.checkInvariants();
-
-    // The pause after a sweep depends on the length that the queue had then, which is at most the number of arrivals.
-    const pauseMsMax = SWEEP_INTERVAL_MS_MIN + this.#arrivalCount / SWEPT_REQUESTS_PER_MS_MAX;
-    if (this.deadline <= now + pauseMsMax) return;
-    for (const { expiresAt } of swept)
-      check('the router sweeps when a request expires', this.#sweepAt <= expiresAt);
+    this.#timeouts.checkInvariants(swept, this.#arrivalCount, now);
   }
 
   #acceptOrReject(pending: PendingRequest, now: number): void {
@@ -327,7 +311,7 @@ export class Dispatcher {
   }
 
   #send(pending: PendingRequest, node: TrackedNode, now: number): void {
-    this.#setExpiry(pending, pending.deadline);
+    this.#timeouts.setExpiry(pending, pending.deadline);
     if (pending.attempts > 0) this.counters.resends += 1;
     this.#work.sent += 1;
     this.#work.bytes += pending.bytes;
@@ -338,7 +322,7 @@ export class Dispatcher {
   }
 
   #enqueue(pending: PendingRequest, now: number): void {
-    this.#setExpiry(pending, this.#parts.queue.add(pending, now));
+    this.#timeouts.setExpiry(pending, this.#parts.queue.add(pending, now));
   }
 
   /** Sends the queued requests that a node takes now. Returns true if it has stopped at the limit for one event. */
@@ -399,141 +383,24 @@ export class Dispatcher {
     // Any other request keeps its place at the node until its result or its first message arrives.
   }
 
-  /**
-   * Records the revision of a reply, and returns whether the client may get that reply. If not, the request belongs in
-   * the queue: as a linearizable read, for another node, or to be refused.
-   */
-  #accept(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): boolean {
-    const revision = readRevision(reply, pending.isWatch);
-    if (revision !== null && !this.lostWrites.accept(node, pending, reply, revision)) return false;
-    if (pending.type !== 'write' && this.lostWrites.refuses(pending.request)) return false;
-    return this.monotonicReads.accept(pending, reply, revision, now);
+  #passOn(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): void {
+    if (this.#replies.passOn(node, pending, reply, now) === 'retry') this.#enqueue(pending, now);
   }
 
-  #receiveStreamMessage(
-    node: TrackedNode,
-    pending: PendingRequest,
-    reply: Reply,
-    now: number,
-  ): void {
-    const { requests } = node;
-    requests.recordStreamMessage(pending, now);
-    if (pending.isSettled || !this.#accept(node, pending, reply, now)) {
-      requests.withdraw(pending);
-      if (!pending.isSettled) this.#enqueue(pending, now);
-      return;
-    }
-
-    requests.calls.received(pending, reply);
-    this.#clients.forwardMessage(pending, reply, now);
-
-    const shortage = pending.isWatch ? this.#clients.reservePosition(pending) : null;
-    if (shortage === null) return;
-    requests.withdraw(pending);
-    this.#clients.settle(pending, shortage, now);
-  }
-
-  #receiveResult(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): void {
-    node.requests.complete(pending);
-    if (pending.isSettled) return;
-    if (reply.evidence === undefined) this.#settleOrRetry(node, pending, reply, now);
-    else this.parallelReads.hold({ follower: node, pending, reply }, now);
-  }
-
-  /** Without a confirmation, the same follower gets the read again, so that the followers still answer in turn. */
   #endParallelRead(held: HeldReply, now: number): void {
     const { follower, pending, reply } = held;
-    if (pending.isSettled) return;
     if (this.parallelReads.isConfirmed(held))
-      this.#settleOrRetry(follower, pending, { ...reply, linearizable: true }, now);
-    else if (follower.hasRoom && this.#parts.reads.candidates('read').includes(follower))
+      this.#passOn(follower, pending, { ...reply, linearizable: true }, now);
+    else this.#repeatWithReadIndex(follower, pending, now);
+  }
+
+  /** The same follower gets the read or the watch again, so that the followers still answer in turn. */
+  #repeatWithReadIndex(follower: TrackedNode, pending: PendingRequest, now: number): void {
+    pending.node?.withdraw(pending);
+    if (pending.isSettled) return;
+    if (follower.hasRoom && this.#parts.reads.candidates('read').includes(follower))
       this.#send(pending, follower, now);
     else this.#enqueue(pending, now);
-  }
-
-  #endParallelWatch(held: HeldReply, now: number): void {
-    const { follower, pending, reply } = held;
-    // The attempt may have ended meanwhile.
-    if (!pending.awaitsPing) return;
-    if (this.parallelReads.isConfirmed(held)) {
-      this.#receiveStreamMessage(follower, pending, reply, now);
-      return;
-    }
-    follower.requests.withdraw(pending);
-    if (!pending.isSettled) this.#enqueue(pending, now);
-  }
-
-  /** Gives the result of an attempt to the client, unless there is one of three reasons for a retry. */
-  #settleOrRetry(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): void {
-    // 1. A read has met a node that is behind, or a cluster that has gone back in time.
-    const isRecentEnough = this.#accept(node, pending, reply, now);
-    if (!isRecentEnough) {
-      this.#enqueue(pending, now);
-      return;
-    }
-
-    // 2. The proxy's session has expired. `tryRenumber` then prepares the write for the next session, if that is safe.
-    const needsNewSession = this.#clients.proxySession.tryRenumber(pending, reply);
-    if (needsNewSession) {
-      this.#enqueue(pending, now);
-      return;
-    }
-
-    // 3. This node could not serve the request, for example because it is no longer the leader.
-    const isOk = reply.outcome === Outcome.ok;
-    if (!isOk && replies.isRetriable(pending, reply, this.#parts.health.hasSuccessorFor(node))) {
-      // The node gets no new requests until it reports its state again.
-      node.isSuspected = true;
-      if (reply.outcome === Outcome.unknown) pending.mayHaveHappened = true;
-      if (now < pending.deadline && this.#mayRetry(pending)) {
-        this.#enqueue(pending, now);
-        return;
-      }
-    }
-
-    this.#countResult(node, pending, reply, now);
-    this.#clients.settle(pending, this.#toClientResult(pending, reply), now, node);
-  }
-
-  #countResult(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): void {
-    const isSuccessfulRead = reply.outcome === Outcome.ok && pending.type === 'read';
-    if (isSuccessfulRead && !pending.isServed) node.timeout.recordReadLatency(now - pending.sentAt);
-
-    if (pending.request.kind === RequestKind.write) node.writes += 1;
-    if (pending.type === 'write') node.leaderReplies += 1;
-    else node.reads += 1;
-
-    if (reply.evidence !== undefined) this.counters.parallelReads += 1;
-    else if (isSuccessfulRead) this.counters.readIndexReads += 1;
-  }
-
-  #toClientResult(pending: PendingRequest, reply: Reply): Reply {
-    const result = copyWithId(reply, pending.request.id);
-    if (reply.outcome !== Outcome.ok && this.#isOutcomeUnknown(pending, reply)) {
-      result.outcome = Outcome.unknown;
-      result.message = restateAsUnknown(reply);
-    }
-    return result;
-  }
-
-  #mayRetry({ request, mayHaveHappened }: PendingRequest): boolean {
-    return !mayHaveHappened || this.#rules.mayRetry(request.kind, request.session);
-  }
-
-  /**
-   * A node's error describes only the last attempt, but the client needs the outcome of all attempts:
-   * 1. The leader commits a write, and crashes before it replies.
-   * 2. The retry fails at another node with the outcome "not done".
-   * 3. A client that got "not done" could send the write as a new request, and so apply it twice.
-   */
-  #isOutcomeUnknown({ request, mayHaveHappened }: PendingRequest, reply: Reply): boolean {
-    if (reply.outcome === Outcome.notDone) {
-      return this.#rules.isUnknownAfterNotDone(request.kind, mayHaveHappened);
-    }
-    if (hidesEarlierAttempt(request, reply)) return mayHaveHappened;
-    // An earlier attempt may have been applied before the session expired.
-    const expired = reply.code === 'session-expired' && reply.outcome === Outcome.refused;
-    return expired && mayHaveHappened;
   }
 
   /** Fails the requests that were never sent, because the proxy stops or refuses. Returns true if more may be left. */
@@ -554,67 +421,6 @@ export class Dispatcher {
       this.#clients.settle(pending, reply, now);
     }
     return rejected.length === limit;
-  }
-
-  #setExpiry(pending: PendingRequest, time: number): void {
-    pending.expiresAt = time;
-    if (time < this.#sweepAt) this.#sweepAt = time;
-  }
-
-  /** Fails the requests that have timed out, up to the limit for one event. */
-  #sweepTimeouts(now: number): void {
-    const { queue, health } = this.#parts;
-    const sweep: Sweep = { expiredCount: 0, nextExpiry: Infinity };
-
-    const expired = queue.removeUnless((each) => this.#sweepOne(each, sweep, now) === 'stays');
-    for (const pending of expired) this.#timeOut(pending, now);
-
-    for (const { requests } of health.nodes) {
-      for (const [, pending] of requests.calls.open) {
-        if (this.#sweepOne(pending, sweep, now) === 'stays') continue;
-        this.#timeOut(pending, now);
-        requests.withdraw(pending);
-      }
-    }
-
-    const isDone = sweep.expiredCount <= this.#config.queueRequestsAtOnce;
-    const pauseMs = isDone ? queue.length / SWEPT_REQUESTS_PER_MS_MAX : 0;
-    this.#sweepAt = Math.max(sweep.nextExpiry, now + Math.max(SWEEP_INTERVAL_MS_MIN, pauseMs));
-  }
-
-  /**
-   * Extends the time of a request that may wait longer, and records the request in `sweep`. Above the limit for one
-   * event, an expired request stays until the next sweep.
-   */
-  #sweepOne(pending: PendingRequest, sweep: Sweep, now: number): 'stays' | 'times-out' {
-    if (pending.expiresAt <= now && this.#waitsForBusyNode(pending)) {
-      pending.expiresAt = Math.min(pending.deadline, now + this.#config.queueTimeoutMs);
-    }
-
-    if (pending.expiresAt <= now) {
-      sweep.expiredCount += 1;
-      if (sweep.expiredCount <= this.#config.queueRequestsAtOnce) return 'times-out';
-    }
-
-    if (pending.expiresAt < sweep.nextExpiry) sweep.nextExpiry = pending.expiresAt;
-    return 'stays';
-  }
-
-  /** QUEUE_TIMEOUT is for outages. A request that only waits for its turn may use all of its own timeout. */
-  #waitsForBusyNode({ type, losses }: PendingRequest): boolean {
-    const { writes, reads } = this.#parts;
-    if (losses !== null) return false;
-    return type === 'write' ? writes.writer !== null : reads.candidates(type).length > 0;
-  }
-
-  #timeOut(pending: PendingRequest, now: number): void {
-    if (!pending.isSettled) this.counters.timedOut += 1;
-    const hasLeader = this.#parts.writes.writer !== null;
-    this.#clients.settle(
-      pending,
-      replies.timedOut(pending, hasLeader, this.#parts.health, this.#config),
-      now,
-    );
   }
 }
 

@@ -79,8 +79,8 @@ export class InFlightRequests implements AssignedNode {
   }
 
   withdraw(pending: PendingRequest): void {
-    const { isServed, awaitsPing, request } = pending;
-    if (isServed || awaitsPing || mayWaitLong(request)) this.calls.cancel(pending.id);
+    const { isServed, isHeld, request } = pending;
+    if (isServed || isHeld || mayWaitLong(request)) this.calls.cancel(pending.id);
     this.calls.withdraw(pending.id, pending);
     this.#remove(pending);
   }
@@ -93,7 +93,7 @@ export class InFlightRequests implements AssignedNode {
     }
     pending.waitingSince = pending.isWatch ? Infinity : now;
     pending.isServed = true;
-    pending.awaitsPing = false;
+    pending.isHeld = false;
     // The node has survived this request, so earlier broken connections no longer count against the request.
     pending.losses = null;
   }
@@ -155,7 +155,7 @@ export class InFlightRequests implements AssignedNode {
 
   #remove(pending: PendingRequest): void {
     pending.node = null;
-    pending.awaitsPing = false;
+    pending.isHeld = false;
     if (pending.type === 'write') this.#countWrite(pending, -1);
     if (pending.isWatch && pending.isServed) this.#runningWatchCount -= 1;
     this.#clearIdleTimestamps();

@@ -122,7 +122,7 @@ describe('a watch whose first message is held', () => {
     const { bench, cancellation } = withHeldWatch();
     bench.answerWithEvidence(1, { index: 11 });
     expect(bench.takeAnswers(CLIENT)).toEqual([]);
-    expect([bench.takeSent(2), bench.takeSent(3)]).toMatchObject([[cancellation], [WATCH_AGAIN]]);
+    expect(bench.takeSent(2)).toMatchObject([cancellation, WATCH_AGAIN]);
   });
 
   test.each([true, false])('begins again after a further reply with more = %s', (more) => {
@@ -130,8 +130,8 @@ describe('a watch whose first message is held', () => {
     answer({ more, number: 1 });
     bench.answerWithEvidence(1);
     expect(bench.takeAnswers(CLIENT)).toEqual([]);
-    expect(bench.takeSent(2)).toMatchObject(more ? [cancellation] : []);
-    expect(bench.takeSent(3)).toMatchObject([WATCH_AGAIN]);
+    expect(bench.takeSent(2)).toMatchObject(more ? [cancellation, WATCH_AGAIN] : [WATCH_AGAIN]);
+    expect(bench.takeSent(3)).toEqual([]);
   });
 
   test('begins only once more if its node is lost', () => {

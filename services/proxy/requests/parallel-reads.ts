@@ -140,6 +140,7 @@ export class ParallelReads {
   /** Keeps a follower's reply until `takeDecided` returns it. The read keeps half of its time for a second attempt. */
   hold(held: HeldReply, now: number): void {
     const { ping, deadline } = held.pending;
+    held.pending.isHeld = held.reply.more;
     if (ping?.answer === 'awaited') {
       const lateAt = Math.max(now + HOLD_MS, ping.sentAt + HOLD_ROUND_TRIPS * ping.expectedMs);
       this.#heldBytes += held.reply.payload.length;
@@ -151,11 +152,14 @@ export class ParallelReads {
     } else this.#held.push(held);
   }
 
-  /** Call it after each event. Returns the replies that no longer wait. Ask `isConfirmed` for each of them. */
+  /**
+   * Call it after each event. Returns the replies that no longer wait, except those of a watch that has left its node
+   * meanwhile. Ask `isConfirmed` for each of them.
+   */
   takeDecided(now: number): readonly HeldReply[] {
     if (this.#pings.length > 0) this.#giveUpPings(now);
     if (this.#held.length === 0) return [];
-    const decided = this.#held.filter((held) => !isWaiting(held));
+    const decided = this.#held.filter((held) => !isWaiting(held) && !isOutdated(held));
     this.#held = this.#held.filter(isWaiting);
     this.#heldBytes = sumOf(this.#held, ({ reply }) => reply.payload.length);
     return decided;
@@ -212,6 +216,10 @@ export class ParallelReads {
       this.#pings.reduce((sum, { reads }) => sum + reads, 0) < WAITING_READS_MAX
     );
   }
+}
+
+function isOutdated({ pending, reply }: HeldReply): boolean {
+  return reply.more && !pending.isHeld;
 }
 
 function isWaiting({ pending }: HeldReply): boolean {

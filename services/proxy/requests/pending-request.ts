@@ -153,8 +153,8 @@ export class PendingRequest implements OutgoingCall {
   staleRequest: Request | null = null;
   /** The ping that can confirm the current attempt, or null if that is no parallel read. */
   ping: LeaderPing | null = null;
-  /** True while the first message of a watch waits for that ping. The watch is then open at its node. */
-  awaitsPing = false;
+  /** True while a message of the current attempt waits for that ping, and the attempt is still open at its node. */
+  isHeld = false;
   /** The place after the last message of a stream, from which any node can resume it. */
   position: StoredPosition;
   /** The memory of a watch in the pool of the clients. The ports count the memory of all other requests. */

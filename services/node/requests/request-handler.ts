@@ -8,7 +8,7 @@
  *
  * An unexpected error ends only its request. That is safe because nothing here changes the replicated state.
  */
-import { METHODS } from '#core/api/methods.js';
+import { isLivenessProbe } from '#core/envelope/liveness-probe.js';
 import type { ClusterContext } from '#core/kv/index.js';
 import { awaitsReply, RequestKind, type Request, type ErrorCode } from '#core/envelope/frames.js';
 import { Forwarding } from '#services/follower/forwarding.js';
@@ -214,9 +214,7 @@ export class RequestHandler {
     const { leadership } = context;
     // Only the leader can tell whether an unapplied change of the rights is committed. So a stale read then asks it,
     // and so does a watch, which skips that question only if it has a minimum revision.
-    // The alarms need no rights. `/livez` reads them, and must not fail only because the cluster has no leader.
-    const knowsRights =
-      context.completeness.knowsRights || request.method === METHODS.ListAlarms.number;
+    const knowsRights = context.completeness.knowsRights || isLivenessProbe(request);
     const rejection = this.#checkAvailability(kind === RequestKind.staleRead, knowsRights, context);
     if (rejection !== null) {
       this.replies.notDone(source, rejection.code, rejection.message);

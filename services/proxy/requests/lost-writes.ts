@@ -13,6 +13,7 @@ import {
   type Reply,
   type Request,
 } from '#core/envelope/frames.js';
+import { isLivenessProbe } from '#core/envelope/liveness-probe.js';
 import { mustBeCurrent } from '#core/envelope/revisions.js';
 import { phrase, toEnglish } from '#core/events/phrase.js';
 import type { TrackedNode } from '../health.js';
@@ -101,14 +102,10 @@ export class LostWrites {
     return true;
   }
 
-  /**
-   * Whether the request gets `refusal`. The probe of `/livez` is a stale read of the alarms. It must pass, or a
-   * supervisor would restart the proxy, and so accept the loss.
-   */
-  refuses({ kind, method }: Request): boolean {
-    if (this.#refusal === null) return false;
-    const isLivenessProbe = kind === RequestKind.staleRead && method === METHODS.ListAlarms.number;
-    return !isLivenessProbe && !SESSION_KINDS.includes(kind) && !OPERATOR_METHODS.includes(method);
+  /** Whether the request gets `refusal`. A failed liveness probe would cause a restart, which accepts the loss. */
+  refuses(request: Request): boolean {
+    if (this.#refusal === null || isLivenessProbe(request)) return false;
+    return !SESSION_KINDS.includes(request.kind) && !OPERATOR_METHODS.includes(request.method);
   }
 
   #isInCluster({ clusterId, state }: TrackedNode): boolean {

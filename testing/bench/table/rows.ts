@@ -49,6 +49,7 @@ const ETCD_API: readonly Cells[] = [
   ['get1', 'get 100 bytes', 'get', SMALL, 1],
   ['get', 'get 100 bytes', 'get', SMALL, 100],
   ['get-stale', 'get 100 bytes, serializable', 'staleGet', SMALL, 20],
+  ['get-txn', 'get two values of 100 bytes in a transaction', 'getTwo', SMALL, 1],
   ['get-text', 'get 8 KiB of text', 'get', PAGES, 10],
   ['get-binary', 'get 1 MiB of binary data', 'get', [10, KIB * KIB, 'binary'], 4],
   ['range', 'list 2,000 values of 2 KiB', 'list', OBJECTS, 1],

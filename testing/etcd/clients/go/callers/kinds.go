@@ -28,6 +28,7 @@ var kinds = map[string]func(*store) load{
 	"put":          filled((*store).put),
 	"get":          filled((*store).get),
 	"staleGet":     filled((*store).staleGet),
+	"getTwo":       filled((*store).getTwo),
 	"get95":        func(s *store) load { s.fill(); return load{measured: s.mix(95)} },
 	"get50":        func(s *store) load { s.fill(); return load{measured: s.mix(50)} },
 	"putAfterGet":  func(s *store) load { s.fill(); return load{before: s.get, measured: s.put} },
@@ -109,6 +110,18 @@ func (s *store) get(ctx context.Context, _, n int) error {
 
 func (s *store) staleGet(ctx context.Context, _, n int) error {
 	return s.expectValue(s.Get(ctx, s.key(n), clientv3.WithSerializable()))
+}
+
+// Reads two keys at one revision.
+func (s *store) getTwo(ctx context.Context, _, n int) error {
+	got, err := s.Txn(ctx).Then(clientv3.OpGet(s.key(n)), clientv3.OpGet(s.key(n+1))).Commit()
+	if err != nil {
+		return err
+	}
+	if len(got.Responses) != 2 {
+		return errors.New("a response is missing")
+	}
+	return s.expectValue((*clientv3.GetResponse)(got.Responses[1].GetResponseRange()), nil)
 }
 
 func (s *store) expectValue(got *clientv3.GetResponse, err error) error {

@@ -10,6 +10,7 @@ import { decode } from '#core/protobuf/index.js';
 import {
   DescribeClusterResponse,
   RangeResponse,
+  TxnResponse,
   WatchResponse,
 } from '#proto/generated/messages.js';
 import { encodeRequest } from '#library/session/encoded-request.js';
@@ -239,6 +240,9 @@ const watch = (cluster: ScriptedCluster, startRevision = 0): Result =>
 const describeCluster = (cluster: ScriptedCluster): Result =>
   cluster.send(PROXY, { ...encodeRequest('DescribeCluster', {}), kind: RequestKind.read });
 
+const compare = (cluster: ScriptedCluster): Result =>
+  cluster.send(PROXY, encodeRequest('Txn', { compare: [{ key: 'k', version: 0 }] }));
+
 /** Lets all messages arrive, and returns the newest reply. */
 function lastReply(cluster: ScriptedCluster, result: Result): Reply {
   cluster.isolate();
@@ -249,6 +253,7 @@ function lastReply(cluster: ScriptedCluster, result: Result): Reply {
 
 describe.each([
   { name: 'a new watch', ask: watch, type: WatchResponse },
+  { name: 'a read-only transaction', ask: compare, type: TxnResponse },
   { name: 'the description of the cluster', ask: describeCluster, type: DescribeClusterResponse },
 ])('$name', ({ ask, type }) => {
   const revisionOf = ({ payload }: Reply) =>

@@ -62,9 +62,9 @@ interface AnswerDependencies {
  * Whether the answer can be half of a parallel read. The proxy holds only one message, and a watch of past changes
  * would send more at once. Of the queries, the proxy tries only the description.
  */
-export function mayAnswerInParallel({ operation }: WaitingRead): boolean {
-  if (operation.kind === 'watch') return operation.from === null;
-  return operation.kind === 'range' || operation.kind === 'describe-cluster';
+export function mayAnswerInParallel(read: WaitingRead): boolean {
+  if (isWatch(read)) return read.operation.from === null;
+  return isKeysRead(read) || read.operation.kind === 'describe-cluster';
 }
 
 export class ReadAnswers {

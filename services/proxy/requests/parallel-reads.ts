@@ -38,8 +38,12 @@ export const WAITING_READS_MAX = 128;
 /** The replies that wait for the leader's may take this much memory. With more, the leader counts as late. */
 export const HELD_BYTES_MAX = 8 * 1024 * 1024;
 
-/** `Status` and `MemberList` use the description. */
-const PARALLEL_METHODS: readonly number[] = [METHODS.Range.number, METHODS.DescribeCluster.number];
+/** A transaction is a read only if it is read-only. `Status` and `MemberList` use the description. */
+const PARALLEL_METHODS: readonly number[] = [
+  METHODS.Range.number,
+  METHODS.Txn.number,
+  METHODS.DescribeCluster.number,
+];
 
 /** Tests can replace these rules (rules.ts). */
 export const PARALLEL_READ_RULES = {

@@ -31,6 +31,11 @@ function keysOf(subject: string): readonly string[] {
   return subject.startsWith(CROWD) ? CROWD_KEYS : PAIR_KEYS;
 }
 
+/** Half of the pairs and counters get their linearizable reads as read-only transactions. Their values are small. */
+function isReadInTxn({ subject, stale }: Extract<Action, { kind: 'get' }>): boolean {
+  return !stale && /^(pair|counter)-\d*[13579]$/.test(subject);
+}
+
 export function requestOf(action: Action): EncodedRequest {
   const key = action.subject;
   switch (action.kind) {
@@ -43,6 +48,11 @@ export function requestOf(action: Action): EncodedRequest {
     case 'delete':
       return encodeRequest('DeleteRange', rangeKeys(key, action.pair === true));
     case 'get': {
+      if (isReadInTxn(action)) {
+        const parts = action.pair ? PAIR_KEYS : [''];
+        const success = parts.map((part) => ({ requestRange: { key: key + part } }));
+        return encodeRequest('Txn', { success });
+      }
       // The answer is judged without its order. So some reads can be sorted, which takes other paths in a node.
       const order = action.pair && action.stale ? NEWEST_FIRST : {};
       return encodeRequest('Range', { ...rangeKeys(key, action.pair), ...order }, action.stale);
@@ -90,7 +100,7 @@ export function answerOf(action: Action, done: Done): Answer {
       return { ...answerAt(revisionOf(response)), deleted: wholes(action, response.deleted) };
     }
     case 'get': {
-      const range = joinedRange(done);
+      const range = isReadInTxn(action) ? joinedTxn(done) : joinedRange(done);
       return { ...answerAt(range.revision), status: statusOf(range, action.pair) };
     }
     case 'cas': {
@@ -116,6 +126,12 @@ function joinedRange({ messages, payload }: Done): { revision: number; pairs: re
     throw new PropertyBroken('parts', 'a client got parts of several revisions');
   }
   return { revision, pairs: parts.flatMap(({ kvs }) => kvs) };
+}
+
+function joinedTxn({ payload }: Done): { revision: number; pairs: readonly Pair[] } {
+  const response = decode(TxnResponse, payload);
+  const pairs = response.responses.flatMap(({ responseRange }) => responseRange?.kvs ?? []);
+  return { revision: revisionOf(response), pairs };
 }
 
 /** Counts keys that are deleted together as one. If only some of them were deleted, the result is a fraction. */

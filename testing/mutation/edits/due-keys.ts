@@ -32,6 +32,14 @@ export const DUE_KEY_EDITS: readonly Edit[] = [
     course: TOKENS,
   },
   {
+    name: 'a parallel transaction compares a due key',
+    file: 'services/follower/reads/read-answers.ts',
+    right: 'of listKeyRanges(read.operation))',
+    wrong: "of read.operation.kind === 'txn' ? [] : listKeyRanges(read.operation))",
+    symptom: SEEN,
+    course: TOKENS,
+  },
+  {
     name: 'a write with a range does not wait for its due keys',
     file: 'services/leader/key-expiry.ts',
     right: 'if (due !== null || arrivedMs >= unknownFromMs) return null;',

@@ -1,5 +1,6 @@
 /** Mutants of the bookkeeping of the proxy, the admission and the client's session. */
 import { COURSES } from '#simulator/cluster/etcd-api/courses.js';
+import { FOLLOWERS_BEHIND } from '#simulator/mutants/catalogue/courses.js';
 import type { Edit } from './edit.js';
 import type { Course } from './worlds.js';
 
@@ -30,6 +31,18 @@ const BUSY_PROXY: Course = {
 };
 
 export const PROXY_EDITS: readonly Edit[] = [
+  {
+    name: 'the proxy does not confirm a parallel transaction',
+    file: 'services/proxy/requests/parallel-reads.ts',
+    right: 'isConfirmed({ pending: { ping }, reply: { evidence } }: HeldReply): boolean {',
+    wrong: `isConfirmed({ pending: { ping, request }, reply: { evidence } }: HeldReply): boolean {
+      if (request.method === METHODS.Txn.number) return true;`,
+    symptom: 'came after',
+    course: {
+      ...FOLLOWERS_BEHIND,
+      fixed: { ...FOLLOWERS_BEHIND.fixed, stressesParallelReads: true },
+    },
+  },
   {
     name: 'the proxy takes the answer to a retried write for a loss of writes',
     file: 'services/proxy/requests/lost-writes.ts',

@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import { execa, type Subprocess } from 'execa';
 import { printable } from '#core/text/safe-text.js';
 import type { CliEnvironment, Output } from '#services/client/cli/environment.js';
-import { COMMANDS, exitCodeForError, terminalEnvironment } from '#services/client/cli/index.js';
+import { exitCodeForError, terminalEnvironment } from '#services/client/cli/index.js';
 import { runCli, type Terminal } from '#services/client/cli/run-cli.js';
 import type { RelevoClient } from '#library/index.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
@@ -74,7 +74,7 @@ export async function relevo(
       return client;
     },
   };
-  const status = await runCli(words, COMMANDS, cli, NO_TERMINAL, signal).catch((error: unknown) => {
+  const status = await runCli(words, cli, NO_TERMINAL, signal).catch((error: unknown) => {
     const exit = exitCodeForError(error);
     if (exit === null) throw error;
     stderr.write(`relevo: ${printable((error as Error).message)}\n`);

@@ -13,7 +13,7 @@ import {
   settingsDirectory,
   invocationDirectory,
 } from '#runtime/config/index.js';
-import { COMMANDS, ExitCode, Prompt, terminalEnvironment } from '#services/client/cli/index.js';
+import { loadCommands, ExitCode, Prompt, terminalEnvironment } from '#services/client/cli/index.js';
 import { bannerLines, startLines } from './banner.js';
 import { Cluster, type ClusterOptions } from './cluster.js';
 import { ControlSocket } from './control-socket.js';
@@ -156,7 +156,7 @@ async function runPrompt(cluster: Cluster, shutdown: Shutdown): Promise<void> {
     ...(cluster.exercises && { label: 'EXERCISE' }),
     cli,
     settings: promptSettings(cluster, cli),
-    commands: COMMANDS,
+    commands: await loadCommands(),
     launcher: createLauncher(cluster),
     historyFile: join(cluster.dataDirectory, '.prompt-history'),
     input: process.stdin,

@@ -1,5 +1,6 @@
 /** Generates docs/commands.md from the output of `help`, so that the page and the program always agree. */
-import { GROUPS, COMMANDS } from '#services/client/cli/commands/index.js';
+import { GROUPS } from '#services/client/cli/command-groups.js';
+import { loadCommands } from '#services/client/cli/commands/index.js';
 import { Connections } from '#services/client/cli/connections.js';
 import { runCommand } from '#services/client/cli/run-command.js';
 import { terminalEnvironment } from '#services/client/cli/terminal.js';
@@ -16,7 +17,7 @@ export async function commandsPage(): Promise<string> {
   const parts = [INTRODUCTION];
   for (const { title, rows } of GROUPS) {
     parts.push(`## ${title}`);
-    for (const [{ name }, , summary] of rows)
+    for (const [name, , summary] of rows)
       parts.push(`### ${name}: ${summary}`, codeBlock(withoutHelpOption(await helpFor(name))));
   }
 
@@ -41,7 +42,7 @@ async function helpFor(name: string): Promise<string> {
   await runCommand(['help', name], {
     cli,
     connections: new Connections(cli),
-    commands: COMMANDS,
+    commands: await loadCommands(),
     signal,
     summary: '',
   });

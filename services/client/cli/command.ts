@@ -14,6 +14,7 @@ import { UsageError, type ExitCode } from './exit-code.js';
  */
 export interface Command<Args = unknown[], Options = object> {
   readonly name: string;
+  /** The table in `commands/index.ts` adds them. */
   readonly aliases?: readonly string[];
   /** The arguments in commander's notation, for example `<key> [value]`. */
   readonly usage: string;

@@ -20,5 +20,5 @@ export {
   type Services,
 } from './cluster/services.js';
 export { shortPath } from './files/node-directories.js';
-export { COMMANDS } from './commands/index.js';
+export { loadCommands } from './commands/index.js';
 export { withLoginAdvice } from './login.js';

@@ -8,9 +8,11 @@ import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js
 import { unknownNodeState } from '#runtime/rpc/admin/admin.js';
 import { StorageHarness } from '#simulator/cluster/index.js';
 import { StatusUnavailable } from './cluster/status-client.js';
-import { COMMANDS } from './commands/index.js';
+import { loadCommands } from './commands/index.js';
 import { formatFirstSteps, formatPromptOverview } from './overview.js';
 import { TestWorld } from './testing/test-world.js';
+
+const COMMANDS = await loadCommands();
 
 let world: TestWorld;
 let directory: string;

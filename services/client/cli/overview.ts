@@ -1,6 +1,6 @@
 /** Formats the first page of the help: the commands in groups, with a line for each. `help all` has the rest. */
 import { Help } from 'commander';
-import { GROUPS, type CommandGroup } from './commands/index.js';
+import { GROUPS, type CommandGroup } from './command-groups.js';
 
 const COLUMNS = 80;
 const EXAMPLE_COLUMNS = 30;
@@ -22,7 +22,7 @@ export function formatShellOverview(program: string): string {
 export function formatFirstSteps(): string {
   const groups = GROUPS.map((group) => ({
     ...group,
-    rows: group.rows.filter(([{ name }]) => FIRST_STEPS.includes(name)),
+    rows: group.rows.filter(([name]) => FIRST_STEPS.includes(name)),
   }));
   return [
     ...groups.filter(({ rows }) => rows.length > 0).map(formatGroup),
@@ -38,7 +38,7 @@ export function formatPromptOverview(): string {
 }
 
 function formatGroup({ title, rows }: CommandGroup): string {
-  const lines = rows.map(([{ name }, exampleArguments, summary]) => {
+  const lines = rows.map(([name, exampleArguments, summary]) => {
     const example = `${name} ${exampleArguments}`;
     return `  ${example.padEnd(EXAMPLE_COLUMNS)} ${summary}`;
   });
@@ -46,7 +46,7 @@ function formatGroup({ title, rows }: CommandGroup): string {
 }
 
 function formatNames({ title, rows }: CommandGroup): string {
-  const text = `${title}: ${rows.map(([{ name }]) => name).join(', ')}`;
+  const text = `${title}: ${rows.map(([name]) => name).join(', ')}`;
   // The indent takes two columns, and the last column stays free.
   return new Help().boxWrap(text, COLUMNS - 3).replaceAll('\n', '\n  ');
 }

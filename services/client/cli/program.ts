@@ -7,7 +7,6 @@ import { printable } from '#core/text/safe-text.js';
 import { ExitCode, exitCodeForError } from './exit-code.js';
 import { homeHistoryFile, terminalEnvironment } from './terminal.js';
 import { runCli } from './run-cli.js';
-import { COMMANDS } from './commands/index.js';
 import { invocationDirectory, misspeltVariables } from '#runtime/config/index.js';
 import { handleHangup, onSignals } from '#runtime/lifecycle/signals.js';
 
@@ -30,7 +29,7 @@ export async function runProgram(): Promise<void> {
     historyFile: homeHistoryFile(process.env),
   };
   try {
-    await cli.exit(await runCli(process.argv.slice(2), COMMANDS, cli, terminal, interrupt.signal));
+    await cli.exit(await runCli(process.argv.slice(2), cli, terminal, interrupt.signal));
   } catch (error) {
     const exit = exitCodeForError(error);
     if (exit === null) throw error;

@@ -4,14 +4,13 @@
  */
 import { Command as Parser, CommanderError } from 'commander';
 import { decodeText } from '#runtime/text/encoding.js';
+import { loadCommands } from './commands/index.js';
 import { Connections } from './connections.js';
 import { ExitCode, Interrupted } from './exit-code.js';
 import { readInput, SIZE_LIMITS } from './input-limits.js';
 import { withPassword } from './login.js';
 import { refuseUnusedOptions } from './option-scopes.js';
-import { Prompt } from './prompt/prompt.js';
 import { runCommand } from './run-command.js';
-import { runLine } from './prompt/run-line.js';
 import { addGlobalOptions, loadSettings, type Options, type Settings } from './settings.js';
 import type { Command } from './command.js';
 import type { CliEnvironment } from './environment.js';
@@ -28,15 +27,15 @@ export interface Terminal {
 /** Returns the exit code. `argv` has the arguments without the name of the program. `signal` is aborted at Ctrl+C. */
 export async function runCli(
   argv: readonly string[],
-  commands: readonly Command[],
   cli: CliEnvironment,
   terminal: Terminal,
   signal: AbortSignal,
 ): Promise<ExitCode> {
   // `relevo 6787` is short for `relevo --node 6787`. npm passes such a word on without a `--`.
   const words = /^\d+$/.test(argv[0] ?? '') ? ['--node', ...argv] : argv;
-  const options = parseIfOnlyOptions(words);
-  if (options !== null) {
+  const { options, command } = parseGlobalOptions(words);
+  const commands = await loadCommands(command);
+  if (options !== undefined) {
     let settings: Settings;
     try {
       settings = loadSettings(await withPassword(options, cli, signal), cli);
@@ -44,30 +43,35 @@ export async function runCli(
       if (error instanceof Interrupted) return ExitCode.interrupted;
       throw error;
     }
-    return terminal.isInteractive
-      ? new Prompt({ ...terminal, cli, settings, commands }).run()
-      : runScript(settings, commands, cli, signal);
+    if (!terminal.isInteractive) return runScript(settings, commands, cli, signal);
+    const { Prompt } = await import('./prompt/prompt.js');
+    return new Prompt({ ...terminal, cli, settings, commands }).run();
   }
   const connections = new Connections(cli);
   const context = { cli, connections, commands, signal, summary: SUMMARY };
   return closeIfSafe(await runCommand(words, context), connections);
 }
 
-/** Returns null if the arguments contain a command, or a syntax error, which `runCommand` will report. */
-function parseIfOnlyOptions(words: readonly string[]): Options | null {
+/**
+ * Returns the options if there is nothing else, or else the word in the place of the command. It returns neither for
+ * a syntax error, which `runCommand` will report.
+ */
+function parseGlobalOptions(words: readonly string[]): { options?: Options; command?: string } {
   const program = addGlobalOptions(new Parser())
     .helpOption(false)
     .helpCommand(false)
     .exitOverride()
     .configureOutput({ writeErr: () => undefined })
+    .allowUnknownOption()
     .allowExcessArguments(true);
   try {
     program.parse([...words], { from: 'user' });
-    if (program.args.length > 0) return null;
+    const [command] = program.args;
+    if (command !== undefined) return { command };
     refuseUnusedOptions(program.opts());
-    return program.opts();
+    return { options: program.opts() };
   } catch (error) {
-    if (error instanceof CommanderError) return null;
+    if (error instanceof CommanderError) return {};
     throw error;
   }
 }
@@ -79,6 +83,7 @@ async function runScript(
   cli: CliEnvironment,
   signal: AbortSignal,
 ): Promise<ExitCode> {
+  const { runLine } = await import('./prompt/run-line.js');
   const connections = new Connections(cli);
   const text = decodeText(await readInput(cli.openInput(), SIZE_LIMITS.commands));
   let exit: ExitCode = ExitCode.ok;

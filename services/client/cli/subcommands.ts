@@ -11,7 +11,6 @@ import { QUOTES_ADVICE, type Command } from './command.js';
 export type Actions<Run> = Readonly<Record<string, readonly [usage: string, run: Run]>>;
 
 interface ParserSetup {
-  readonly aliases?: readonly string[];
   readonly help: string;
   readonly options?: (parser: Parser) => unknown;
 }
@@ -27,14 +26,13 @@ export function withSubcommands<Run, Options>(
     words: string[],
     options: Options,
   ) => Promise<ExitCode>,
-  { aliases = [], help, options }: ParserSetup,
+  { help, options }: ParserSetup,
 ): Command<[string, string[]], Options> {
   const usages = Object.entries(actions)
     .map(([action, [usage]]) => `${action} ${usage}`.trim())
     .join(', ');
   return {
     name,
-    aliases,
     usage: '<action> [args...]',
     summary: `${summary}: ${usages}`,
     options(parser) {

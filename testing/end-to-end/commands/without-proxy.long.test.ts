@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { registerProxies } from '#runtime/config/index.js';
 import { Connections } from '#services/client/cli/connections.js';
-import { COMMANDS, terminalEnvironment } from '#services/client/cli/index.js';
+import { loadCommands, terminalEnvironment } from '#services/client/cli/index.js';
 import { runLine } from '#services/client/cli/prompt/run-line.js';
 import { loadSettings, type Options } from '#services/client/cli/settings.js';
 import { withPrompt } from '#tools/cluster/testing/typing.js';
@@ -26,7 +26,7 @@ function openPrompt(directory: string, options: Options, environment = {}) {
   return async (line: string): Promise<string> => {
     screen = '';
     const { signal } = new AbortController();
-    await runLine(line, { cli, settings, connections, commands: COMMANDS, signal });
+    await runLine(line, { cli, settings, connections, commands: await loadCommands(), signal });
     return screen;
   };
 }

@@ -4,7 +4,7 @@
  */
 import { Connections } from '#services/client/cli/connections.js';
 import {
-  COMMANDS,
+  loadCommands,
   ExitCode,
   settingsForEndpoints,
   terminalEnvironment,
@@ -69,7 +69,13 @@ async function runProbe(cluster: Cluster, signal: AbortSignal, log: Log): Promis
   const connections = new Connections(cli);
   const line = `probe --prefix ${PREFIX} --rate 1000 --timeout ${REQUEST_MS_MAX}ms`;
   try {
-    return await runLine(line, { cli, settings, connections, commands: COMMANDS, signal });
+    return await runLine(line, {
+      cli,
+      settings,
+      connections,
+      commands: await loadCommands(),
+      signal,
+    });
   } finally {
     await connections.close();
   }

@@ -1,6 +1,6 @@
 /** Types lines at the prompt of a real cluster, as on a terminal with 80 columns. */
 import { Connections } from '#services/client/cli/connections.js';
-import { COMMANDS, terminalEnvironment } from '#services/client/cli/index.js';
+import { loadCommands, terminalEnvironment } from '#services/client/cli/index.js';
 import { runLine } from '#services/client/cli/prompt/run-line.js';
 import type { Cluster } from '../cluster.js';
 import { createLauncher, promptSettings } from '../prompt/launcher.js';
@@ -29,7 +29,7 @@ export async function withPrompt(
   const connections = new Connections(cli);
   const settings = promptSettings(cluster, cli);
   const launcher = program === 'npm start' ? createLauncher(cluster) : undefined;
-  const context = { cli, connections, settings, commands: COMMANDS, launcher };
+  const context = { cli, connections, settings, commands: await loadCommands(), launcher };
   try {
     await body(async (line) => {
       screen = '';

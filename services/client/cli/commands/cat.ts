@@ -10,7 +10,6 @@ import type { Invocation } from '../invocation.js';
 
 export const cat: Command<[string?, string?]> = {
   name: 'cat',
-  aliases: ['less', 'more'],
   usage: '[node] [file]',
   summary: `print a data file (default: ${KEYS} of all nodes on this host): cat bob, cat bob vote.json, cat bob log, or cat PATH`,
   completes: 'node',

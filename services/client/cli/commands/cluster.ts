@@ -69,7 +69,6 @@ const ROLE_NAMES: Readonly<Record<number, string>> = {
 
 export const cluster: Command<[], { watch?: true }> = {
   name: 'cluster',
-  aliases: ['status', 'nodes', 'ps', 'health', 'info'],
   usage: '',
   summary:
     'show the role, health, log and address of each node; exit code 0 if all are healthy, 5 to 7 if not, 3 if no proxy answers, 1 for two clusters',

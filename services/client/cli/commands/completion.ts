@@ -5,16 +5,16 @@ import { addGlobalOptions, OUTPUT_FORMATS } from '../settings.js';
 import type { Command } from '../command.js';
 
 /** Creates the command. `commands` is a function because the list contains this command too. */
-export function completionCommand(commands: () => readonly Command[]): Command<[string]> {
+export function completionCommand(commands: () => Promise<readonly Command[]>): Command<[string]> {
   return {
     name: 'completion',
     usage: '<shell>',
     summary: 'print the completion script for bash or zsh: eval "$(relevo completion zsh)"',
-    run({ print }, [shell]) {
-      if (shell === 'bash') print.line(bashScript(commands()));
-      else if (shell === 'zsh') print.line(`${ZSH_SETUP}\n${bashScript(commands())}`);
+    async run({ print }, [shell]) {
+      if (shell === 'bash') print.line(bashScript(await commands()));
+      else if (shell === 'zsh') print.line(`${ZSH_SETUP}\n${bashScript(await commands())}`);
       else throw new UsageError(`no completion for "${shell}"; expected bash or zsh`);
-      return Promise.resolve(ExitCode.ok);
+      return ExitCode.ok;
     },
   };
 }

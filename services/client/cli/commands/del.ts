@@ -15,7 +15,6 @@ const BYTES_PER_DELETION = 40;
 
 export const del: Command<[string?], { prefix?: string; yes?: true }> = {
   name: 'del',
-  aliases: ['delete', 'rm'],
   usage: '[key]',
   summary: 'delete a key, or all keys with a prefix; exit code 1 if there were none',
   completes: 'key',

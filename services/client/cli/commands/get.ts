@@ -17,7 +17,6 @@ import { describeTimesLeft } from '../output/time-left.js';
 
 export const get: Command<[string], { rev?: Moment; minRev?: Moment }> = {
   name: 'get',
-  aliases: ['read'],
   usage: '<key>',
   summary: 'read a value; exit code 1 if the key does not exist',
   completes: 'key',

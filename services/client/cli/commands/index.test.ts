@@ -2,7 +2,11 @@
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Command } from '../command.js';
-import { COMMANDS } from './index.js';
+import { GROUPS } from '../command-groups.js';
+import { loadCommands } from './index.js';
+
+const COMMANDS = await loadCommands();
+const namesOf = (commands: readonly Command[]) => commands.map(({ name }) => name);
 
 const FOLDER = fileURLToPath(new URL('.', import.meta.url));
 const FILES = readdirSync(FOLDER).filter((file) => !file.endsWith('.test.ts'));
@@ -16,4 +20,16 @@ test('every command in this folder is listed in index.ts', async () => {
   // `completion` is made from the list itself.
   const names = [...found.map(({ name }) => name), 'completion'];
   expect(COMMANDS.map(({ name }) => name).sort()).toEqual(names.sort());
+});
+
+test('the first page of the help lists each command, in the order of the table', () => {
+  expect(GROUPS.flatMap(({ rows }) => rows.map(([name]) => name))).toEqual(namesOf(COMMANDS));
+});
+
+test('a name or an alias loads only its command, and any other word loads all', async () => {
+  for (const { name, aliases = [] } of COMMANDS) {
+    for (const word of [name, ...aliases])
+      expect(namesOf(await loadCommands(word))).toEqual([name]);
+  }
+  expect(namesOf(await loadCommands('gte'))).toEqual(namesOf(COMMANDS));
 });

@@ -1,163 +1,73 @@
-/** The table of all commands. The shell, the client's prompt and the prompt of `npm start` all use it. */
-import { COMMAND_NAMES } from '#runtime/text/command-names.js';
+/**
+ * The table of all commands. The shell, the client's prompt and the prompt of `npm start` all use it.
+ * A command in a shell loads only its own code, because loading takes longer than most requests.
+ */
 import type { Command } from '../command.js';
-import { archive } from './archive.js';
-import { auth, role, user } from './auth.js';
-import { backup } from './backup.js';
-import { cas } from './cas.js';
-import { cat } from './cat.js';
-import { certs } from './certs.js';
-import { cluster } from './cluster.js';
-import { completionCommand } from './completion.js';
-import { del } from './del.js';
-import { doctor } from './doctor.js';
-import { expire } from './expire.js';
-import { exportKeys } from './export.js';
-import { files } from './files.js';
-import { get } from './get.js';
-import { history } from './history.js';
-import { importKeys } from './import.js';
-import { incr } from './incr.js';
-import { inspect } from './inspect.js';
-import { leader } from './leader.js';
-import { lease } from './lease.js';
-import { elect, lock } from './lock.js';
-import { ls } from './ls.js';
-import { member } from './member.js';
-import { probe } from './probe.js';
-import {
-  addNode,
-  campaign,
-  cut,
-  heal,
-  isolate,
-  kill,
-  logs,
-  pause,
-  removeNode,
-  restart,
-  resume,
-  start,
-  stop,
-} from './processes.js';
-import { readOnly } from './read-only.js';
-import { recover } from './recover.js';
-import { register } from './register.js';
-import { restore } from './restore.js';
-import { rolling } from './rolling.js';
-import { run } from './run.js';
-import { set } from './set.js';
-import { clear, sleep } from './sleep.js';
-import { transfer } from './transfer.js';
-import { undo } from './undo.js';
-import { watch } from './watch.js';
 
-export interface CommandGroup {
-  readonly title: string;
-  /** These commands are of little use in a shell, so the help there only names them. */
-  readonly isForPrompt?: true;
-  /** Each row is a line of the help, which must fit into 80 columns. */
-  readonly rows: readonly (readonly [
-    command: Command,
-    exampleArguments: string,
-    summary: string,
-  ])[];
+/** Each key has the name of a command, and then its aliases. */
+const LOADERS: Readonly<Record<string, () => Promise<Command>>> = {
+  'set put write': async () => (await import('./set.js')).set,
+  'get read': async () => (await import('./get.js')).get,
+  'del delete rm': async () => (await import('./del.js')).del,
+  'ls list keys': async () => (await import('./ls.js')).ls,
+  cas: async () => (await import('./cas.js')).cas,
+  incr: async () => (await import('./incr.js')).incr,
+  expire: async () => (await import('./expire.js')).expire,
+  watch: async () => (await import('./watch.js')).watch,
+  lease: async () => (await import('./lease.js')).lease,
+  lock: async () => (await import('./lock.js')).lock,
+  elect: async () => (await import('./lock.js')).elect,
+  run: async () => (await import('./run.js')).run,
+  register: async () => (await import('./register.js')).register,
+  undo: async () => (await import('./undo.js')).undo,
+  history: async () => (await import('./history.js')).history,
+  export: async () => (await import('./export.js')).exportKeys,
+  import: async () => (await import('./import.js')).importKeys,
+  'cluster status nodes ps health info': async () => (await import('./cluster.js')).cluster,
+  'leader master': async () => (await import('./leader.js')).leader,
+  'inspect log': async () => (await import('./inspect.js')).inspect,
+  files: async () => (await import('./files.js')).files,
+  'cat less more': async () => (await import('./cat.js')).cat,
+  probe: async () => (await import('./probe.js')).probe,
+  doctor: async () => (await import('./doctor.js')).doctor,
+  transfer: async () => (await import('./transfer.js')).transfer,
+  'member members': async () => (await import('./member.js')).member,
+  rolling: async () => (await import('./rolling.js')).rolling,
+  'read-only': async () => (await import('./read-only.js')).readOnly,
+  backup: async () => (await import('./backup.js')).backup,
+  archive: async () => (await import('./archive.js')).archive,
+  restore: async () => (await import('./restore.js')).restore,
+  recover: async () => (await import('./recover.js')).recover,
+  completion: async () => (await import('./completion.js')).completionCommand(loadCommands),
+  auth: async () => (await import('./auth.js')).auth,
+  user: async () => (await import('./auth.js')).user,
+  role: async () => (await import('./auth.js')).role,
+  certs: async () => (await import('./certs.js')).certs,
+  'kill crash': async () => (await import('./processes.js')).kill,
+  'stop shutdown': async () => (await import('./processes.js')).stop,
+  'start revive': async () => (await import('./processes.js')).start,
+  'restart reboot': async () => (await import('./processes.js')).restart,
+  'pause freeze suspend': async () => (await import('./processes.js')).pause,
+  'resume unpause unfreeze continue': async () => (await import('./processes.js')).resume,
+  'isolate partition disconnect split': async () => (await import('./processes.js')).isolate,
+  cut: async () => (await import('./processes.js')).cut,
+  'heal reconnect connect': async () => (await import('./processes.js')).heal,
+  'campaign timeout election': async () => (await import('./processes.js')).campaign,
+  'add-node': async () => (await import('./processes.js')).addNode,
+  'remove-node': async () => (await import('./processes.js')).removeNode,
+  'logs tail events': async () => (await import('./processes.js')).logs,
+  'sleep wait': async () => (await import('./sleep.js')).sleep,
+  'clear cls': async () => (await import('./sleep.js')).clear,
+};
+
+/** Loads the command with this name or alias. For any other word it loads all, as for the help or a typo. */
+export function loadCommands(word = ''): Promise<Command[]> {
+  const all = Object.entries(LOADERS).map(([names, load]) => ({ names: names.split(' '), load }));
+  const named = all.filter(({ names }) => names.includes(word));
+  return Promise.all(
+    (named.length > 0 ? named : all).map(async ({ names, load }) => ({
+      ...(await load()),
+      aliases: names.slice(1),
+    })),
+  );
 }
-
-const completion = completionCommand(() => COMMANDS);
-
-export const GROUPS: readonly CommandGroup[] = [
-  {
-    title: 'Keys',
-    rows: [
-      [set, 'city Rome', 'write a key'],
-      [get, 'city', 'read a key'],
-      [del, 'city', 'delete a key, or all keys with a --prefix'],
-      [ls, '', 'list the keys and values'],
-      [cas, 'city Rome Oslo', 'write only if the key has the old value'],
-      [incr, 'visits', 'add 1, or another number, to a counter'],
-      [expire, 'city 5m', 'delete a key after a time'],
-      [watch, 'app/', 'show each change of the keys with a prefix'],
-      [lease, 'grant 30', 'manage leases, which delete keys after a time'],
-      [lock, 'backup', 'wait for a lock, and hold it'],
-      [elect, 'scheduler me', 'take part in an election among clients'],
-      [run, 'app/ -- env', 'start a program with keys as its variables'],
-      [register, 'k v -- CMD', 'keep a key while a program runs'],
-    ],
-  },
-  {
-    title: 'Undo a mistake',
-    rows: [
-      [undo, '', 'undo wrong writes, or bring back deleted keys'],
-      [history, 'city', 'show what changed, when, and who did it'],
-      [exportKeys, 'app/', 'write keys as text, .env, JSON or YAML'],
-      [importKeys, 'FILE', 'write the keys of such files, or of TOML'],
-    ],
-  },
-  {
-    title: 'Look at the cluster',
-    rows: [
-      [cluster, '', 'show the role, term and log of each node'],
-      [leader, '', 'show which node leads'],
-      [inspect, 'bob', 'show the writes in the Raft log of a node'],
-      [files, 'bob', 'list the data files of a node'],
-      [cat, 'bob', 'print its keys, or another of its files'],
-      [probe, '', 'write all the time, and measure each failover'],
-      [doctor, '', 'check this host and the cluster for problems'],
-    ],
-  },
-  {
-    title: 'Operate the cluster',
-    rows: [
-      [transfer, 'bob', 'make another node the leader'],
-      [member, 'list', 'list, add, replace or remove members'],
-      [rolling, '--run COMMAND', 'restart or upgrade one node at a time'],
-      [readOnly, 'on', 'stop all writes, as for a move'],
-      [backup, 'FILE', 'save all keys in a file'],
-      [archive, 'run LOCATION', 'save every change, continuously'],
-      [restore, 'FILE DIRECTORY', "create a node's data from a backup"],
-      [recover, 'DIRECTORY', 'rescue the data after the loss of a majority'],
-      [completion, 'bash', 'print the completion script for a shell'],
-    ],
-  },
-  {
-    title: 'Security',
-    rows: [
-      [auth, 'status', 'turn logins on or off'],
-      [user, 'list', 'manage users'],
-      [role, 'list', 'manage the rights of users'],
-      [certs, 'DIRECTORY', 'create or renew TLS certificates'],
-    ],
-  },
-  {
-    title: `Only at the prompt of "${COMMAND_NAMES.start}", which runs a cluster on this machine`,
-    isForPrompt: true,
-    rows: [
-      [kill, 'leader', 'end a process at once, like a crash'],
-      [stop, 'bob', 'stop a process cleanly'],
-      [start, 'all', 'start the processes that have ended'],
-      [restart, 'proxy', 'stop a process, and start it again'],
-      [pause, 'leader', 'freeze a process'],
-      [resume, 'all', 'let the frozen processes continue'],
-      [isolate, 'leader', 'cut the links from a node to the other nodes'],
-      [cut, 'ada bob', 'cut one link'],
-      [heal, '', 'restore all links'],
-      [campaign, 'bob', 'expire the election timer of a node'],
-      [addNode, '', 'start one more node'],
-      [removeNode, 'dan', 'remove a node from the cluster'],
-      [logs, '', 'show what the processes report, such as votes'],
-    ],
-  },
-  {
-    title: 'At any prompt',
-    isForPrompt: true,
-    rows: [
-      [sleep, '2', 'wait for some seconds'],
-      [clear, '', 'clear the screen'],
-    ],
-  },
-];
-
-export const COMMANDS: readonly Command[] = GROUPS.flatMap(({ rows }) =>
-  rows.map(([command]) => command),
-);

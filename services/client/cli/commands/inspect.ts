@@ -52,7 +52,6 @@ interface InspectOptions {
 
 export const inspect: Command<[string[]], InspectOptions> = {
   name: 'inspect',
-  aliases: ['log'],
   usage: '[names...]',
   completes: 'node',
   summary:

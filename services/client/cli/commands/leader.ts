@@ -5,7 +5,6 @@ import type { Command } from '../command.js';
 
 export const leader: Command = {
   name: 'leader',
-  aliases: ['master'],
   usage: '',
   summary: 'show the name, address and term of the node that leads; exit code 7 if there is none',
   async run(invocation) {

@@ -32,7 +32,6 @@ const leaseOf = (row: Row) => (isFolder(row) ? NO_LEASE : row.lease);
 
 export const ls: Command<[string?], ListOptions> = {
   name: 'ls',
-  aliases: ['list', 'keys'],
   usage: '[prefix]',
   summary: 'list keys and values, sorted by key',
   completes: 'key',

@@ -58,7 +58,6 @@ export const member = withSubcommands(
     return ExitCode.ok;
   },
   {
-    aliases: ['members'],
     options: (parser) =>
       parser.option(
         '--wait <time>',

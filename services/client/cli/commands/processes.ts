@@ -80,7 +80,6 @@ const firewallAdvice = (): readonly string[] => [
 
 export const kill = define({
   name: 'kill',
-  aliases: ['crash'],
   usage: '<names...>',
   summary: 'end a node or a proxy immediately, like a crash, and measure the failover',
   completes: ['running', 'paused'],
@@ -92,7 +91,6 @@ export const kill = define({
 
 export const stop = define({
   name: 'stop',
-  aliases: ['shutdown'],
   usage: '<names...>',
   summary: 'stop a node or a proxy cleanly; a leader transfers the leadership first',
   completes: ['running', 'paused'],
@@ -105,7 +103,6 @@ export const stop = define({
 
 export const start = define({
   name: 'start',
-  aliases: ['revive'],
   usage: '[names...]',
   summary: 'start a process that has ended; without a name, all of them',
   completes: ['stopped'],
@@ -119,7 +116,6 @@ export const start = define({
 
 export const restart = define({
   name: 'restart',
-  aliases: ['reboot'],
   usage: '<names...>',
   summary: 'stop a node or a proxy cleanly, and start it again',
   completes: ANY_STATE,
@@ -132,7 +128,6 @@ export const restart = define({
 
 export const pause = define({
   name: 'pause',
-  aliases: ['freeze', 'suspend'],
   usage: '<names...>',
   summary: 'pause a node or a proxy (SIGSTOP); it keeps its connections but does not answer',
   completes: ['running'],
@@ -141,7 +136,6 @@ export const pause = define({
 
 export const resume = define({
   name: 'resume',
-  aliases: ['unpause', 'unfreeze', 'continue'],
   usage: '[names...]',
   summary: 'continue a paused process (SIGCONT); without a name, all of them',
   completes: ['paused'],
@@ -150,7 +144,6 @@ export const resume = define({
 
 export const isolate = define({
   name: 'isolate',
-  aliases: ['partition', 'disconnect', 'split'],
   usage: '[names...]',
   summary: 'cut the links between these nodes (default: the leader) and the other nodes',
   completes: 'node',
@@ -167,7 +160,6 @@ export const cut = define({
 
 export const heal = define({
   name: 'heal',
-  aliases: ['reconnect', 'connect'],
   usage: '[names...]',
   summary: 'restore the links and the disks of these nodes (default: all)',
   completes: 'node',
@@ -176,7 +168,6 @@ export const heal = define({
 
 export const campaign = define({
   name: 'campaign',
-  aliases: ['timeout', 'election'],
   usage: '[names...]',
   summary: 'expire the election timers of these nodes (default: a follower) at the same time',
   completes: 'node',
@@ -200,7 +191,6 @@ export const removeNode = define({
 
 export const logs = define({
   name: 'logs',
-  aliases: ['tail', 'events'],
   usage: '[names...]',
   summary: "show what the processes have reported, such as votes; for Raft's log, use inspect",
   completes: ANY_STATE,

@@ -7,7 +7,6 @@ import { reportWritten } from '../output/results.js';
 
 export const set: Command<[string, string], { ttl?: number; lease?: LeaseId }> = {
   name: 'set',
-  aliases: ['put', 'write'],
   usage: '<key> <value>',
   summary: 'write a value; - reads the value from standard input, unchanged',
   completes: 'key',

@@ -7,7 +7,6 @@ import { CLEAR_SCREEN } from '../output/printer.js';
 
 export const sleep: Command<[number]> = {
   name: 'sleep',
-  aliases: ['wait'],
   usage: '',
   summary: 'wait, for example between lines that you paste together',
   options: (parser) => void parser.argument('[seconds]', 'how long to wait', parseSeconds, 1),
@@ -19,7 +18,6 @@ export const sleep: Command<[number]> = {
 
 export const clear: Command = {
   name: 'clear',
-  aliases: ['cls'],
   usage: '',
   summary: 'clear the screen',
   run({ cli }) {

@@ -3,8 +3,10 @@ import { Completer } from './complete.js';
 import { Connections } from '../connections.js';
 import { settingsForEndpoints } from '../settings.js';
 import { TestWorld } from '../testing/test-world.js';
-import { COMMANDS } from '../commands/index.js';
+import { loadCommands } from '../commands/index.js';
 import type { Service } from '../cluster/services.js';
+
+const COMMANDS = await loadCommands();
 
 let world: TestWorld;
 let completer: Completer;

@@ -9,8 +9,10 @@ import { settingsForEndpoints } from '../settings.js';
 import { TestWorld } from '../testing/test-world.js';
 import { readHistory } from './history.js';
 import { ExitCode } from '../exit-code.js';
-import { COMMANDS } from '../commands/index.js';
+import { loadCommands } from '../commands/index.js';
 import type { Command } from '../command.js';
+
+const COMMANDS = await loadCommands();
 
 const ENTER = '\r';
 const CTRL_C = '\x03';

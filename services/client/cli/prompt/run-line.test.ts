@@ -4,7 +4,9 @@ import { Connections } from '../connections.js';
 import { runLine } from './run-line.js';
 import { settingsForEndpoints } from '../settings.js';
 import { TestWorld } from '../testing/test-world.js';
-import { COMMANDS } from '../commands/index.js';
+import { loadCommands } from '../commands/index.js';
+
+const COMMANDS = await loadCommands();
 
 test('a line uses the endpoints and the certificate of the prompt, unless it names others', async () => {
   const asked: [readonly string[], ConnectOptions][] = [];

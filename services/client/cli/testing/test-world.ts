@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { Relevo, type MemberChange, type Transfer } from '#library/index.js';
 import { runCli, type Terminal } from '../run-cli.js';
-import { COMMANDS } from '../commands/index.js';
 import type { Failover } from '#proto/generated/relevo/v1/status.js';
 import { evaluateHealth, type ReportedNode } from '#runtime/rpc/admin/admin.js';
 import type {
@@ -108,7 +107,7 @@ export class TestWorld implements CliEnvironment {
   }
 
   async runUntil(signal: AbortSignal, ...words: string[]): Promise<Ran> {
-    return this.catching(() => runCli(words, COMMANDS, this, NO_TERMINAL, signal));
+    return this.catching(() => runCli(words, this, NO_TERMINAL, signal));
   }
 
   /** Returns the output that is written during `work`. */

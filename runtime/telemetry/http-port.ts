@@ -3,7 +3,14 @@
  * With TLS, health checks need no client certificate, because load balancers have none.
  * All other paths need a client certificate if the port for clients requires certificates.
  */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import {
+  createServer,
+  type IncomingMessage,
+  type RequestListener,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
+import https from 'node:https';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { listen } from '../rpc/server/connection-gate.js';
@@ -55,7 +62,6 @@ const QUOTED_PATH_MAX = 80;
 
 /** Starts the server. Rejects with the system's error if it cannot listen. */
 export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort> {
-  const create = options.secure?.httpsServer.bind(options.secure) ?? createServer;
   const listener = guardedHttp(
     'the HTTP port',
     (request, response) => {
@@ -67,12 +73,22 @@ export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort>
     options.memory,
     PIPELINED_MAX,
   );
-  const server = create(HTTP_OPTIONS, listener);
+  const { secure } = options;
+  const server =
+    secure === undefined ? createServer(HTTP_OPTIONS, listener) : httpsServer(secure, listener);
   answerAfterHalfClose(server);
   limitConnections(server, options);
   const { host, port } = options;
   const boundPort = await listen(server, { host, port, exclusive: true });
   return { port: boundPort, close: () => closeServer(server) };
+}
+
+/** The server always uses the current files. The listener must check the caller of each request. */
+function httpsServer(identity: TlsIdentity, listener: RequestListener): Server {
+  const server = https.createServer({ ...HTTP_OPTIONS, ...identity.serverOptions }, listener);
+  const unsubscribe = identity.subscribe(() => server.setSecureContext(identity.serverOptions));
+  server.once('close', unsubscribe);
+  return server;
 }
 
 function limitConnections(server: Server, { limit, memory, secure }: HttpPortOptions): void {

@@ -6,8 +6,6 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
-import { createServer, type Server, type ServerOptions } from 'node:https';
-import type { RequestListener } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { DetailedPeerCertificate, PeerCertificate, TlsOptions, TLSSocket } from 'node:tls';
 import { adviseRenewal, RENEWAL_ADVICE, renewalOf } from '#core/diagnostics/certificate-expiry.js';
@@ -122,16 +120,6 @@ export class TlsIdentity {
   subscribe(renewed: () => void): () => void {
     this.#subscribers.add(renewed);
     return () => this.#subscribers.delete(renewed);
-  }
-
-  /** Creates an HTTPS server that always uses the current files. The listener must call `admit` for each request. */
-  httpsServer(options: ServerOptions, listener: RequestListener): Server {
-    const server = createServer({ ...options, ...this.serverOptions }, listener);
-    const unsubscribe = this.subscribe(() => {
-      server.setSecureContext(this.serverOptions);
-    });
-    server.once('close', unsubscribe);
-    return server;
   }
 
   close(): void {

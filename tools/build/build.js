@@ -2,7 +2,14 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { buildDashboard } from '../../dashboard/build.js';
-import { BUNDLED_PROTOS, COMMONJS_OPTIONS, PARTS, PROGRAM_OPTIONS } from '../package/bundle.js';
+import {
+  BUNDLED_PROTOS,
+  COMMAND_OPTIONS,
+  COMMONJS_OPTIONS,
+  LARGE_PACKAGES,
+  PARTS,
+  PROGRAM_OPTIONS,
+} from '../package/bundle.js';
 import { Output } from './output.js';
 import { filesIn, sources } from './sources.js';
 
@@ -11,8 +18,8 @@ const SERVICES = [
   ...['leader', 'follower', 'proxy'].map((name) => `services/${name}/main.ts`),
   ...['leader', 'follower'].map((name) => `services/node/process/faults/${name}/main.ts`),
 ];
-/** These share no chunks with the services, as in the package. */
-const COMMANDS = ['tools/command/main.ts', 'services/client/main.ts'];
+/** These only start the bundle of the command. Each is one file, which loads faster than several. */
+const STARTERS = ['tools/command/main.ts', 'services/client/main.ts'];
 
 /** Brings dist/ up to date. `withTypes` adds the library's types, which need TypeScript. */
 export async function buildAll({ withTypes }) {
@@ -22,25 +29,22 @@ export async function buildAll({ withTypes }) {
   const output = new Output();
 
   await output.compile(
-    sources().filter((file) => !SERVICES.includes(file) && !COMMANDS.includes(file)),
+    sources().filter((file) => !SERVICES.includes(file) && !STARTERS.includes(file)),
     { format: 'esm', platform: 'node', target: 'node20', logLevel: 'warning' },
   );
   // Node resolves `#core/...` from the nearest package.json, so this one leads to the built files.
   const { version, type, imports } = JSON.parse(readFileSync('package.json', 'utf8'));
   output.write('dist/package.json', JSON.stringify({ version, type, imports }));
 
-  for (const entryPoints of [[...SERVICES, ...PARTS], COMMANDS]) {
-    await output.bundle({
-      ...PROGRAM_OPTIONS,
-      entryPoints,
-      outdir: 'dist',
-      outbase: '.',
-      // As in the package, so that the code finds the .proto files and the dashboard from there.
-      chunkNames: 'lib/bin/shared-[hash]',
-      // These are slow to bundle, and no service loads them at its start.
-      external: ['@aws-sdk/client-s3', '@peculiar/x509', 'reflect-metadata'],
-    });
-  }
+  const programs = { ...PROGRAM_OPTIONS, outdir: 'dist', outbase: '.', external: LARGE_PACKAGES };
+  await output.bundle({
+    ...programs,
+    entryPoints: [...SERVICES, ...PARTS],
+    // As in the package, so that the code finds the .proto files and the dashboard from there.
+    chunkNames: 'lib/bin/shared-[hash]',
+  });
+  await output.bundle({ ...COMMAND_OPTIONS, outdir: 'dist/lib/bin', external: LARGE_PACKAGES });
+  await output.bundle({ ...programs, entryPoints: STARTERS, splitting: false });
   for (const [from, to] of BUNDLED_PROTOS) {
     for (const file of filesIn(from))
       output.write(file.replace(from, `dist/${to}`), readFileSync(file));

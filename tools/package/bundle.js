@@ -66,15 +66,18 @@ const REQUIRE_HTTP = {
   },
 };
 
+/**
+ * A process keeps its source in memory, with two bytes for each character if one comment is not Latin-1.
+ * The names stay, for stacks.
+ */
+const COMPACT = { minifyWhitespace: true, lineLimit: 120 };
+
 export const PROGRAM_OPTIONS = {
   ...OPTIONS,
   splitting: true,
   format: 'esm',
   banner: { js: COMMONJS },
-  // A process keeps its source in memory, with two bytes for each character if one comment is not Latin-1.
-  // The names stay, for stacks.
-  minifyWhitespace: true,
-  lineLimit: 120,
+  ...COMPACT,
   plugins: [REQUIRE_HTTP],
 };
 
@@ -137,6 +140,35 @@ export const COMMONJS_OPTIONS = {
   inject: ['tools/package/module-url.js'],
 };
 
+/** The command `relevo`, as one script. services/client/cli/code-cache.ts says why. */
+export const COMMAND_OPTIONS = {
+  ...OPTIONS,
+  entryPoints: { program: 'services/client/cli/program.ts' },
+  format: 'cjs',
+  outExtension: { '.js': '.cjs' },
+  inject: ['tools/package/module-url.js'],
+  // Such a script has only `require`.
+  supported: { 'dynamic-import': false },
+  ...COMPACT,
+};
+
+/** Few commands need these, and no service. They are slow to bundle, and would double the size of the command. */
+export const LARGE_PACKAGES = ['@aws-sdk/client-s3', '@peculiar/x509', 'reflect-metadata'];
+
+/** In the package, each of them is a bundle of its own, beside the programs. */
+const REQUIRE_LARGE_PACKAGES = {
+  name: 'require-large-packages',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^[@\w]/ }, ({ path }) =>
+      LARGE_PACKAGES.includes(path) ? { path, namespace: 'beside' } : undefined,
+    );
+    onLoad({ filter: /^/, namespace: 'beside' }, ({ path }) => ({
+      contents: `module.exports = require('./${basename(path)}.cjs');`,
+    }));
+    onResolve({ filter: /^/, namespace: 'beside' }, () => ({ external: true }));
+  },
+};
+
 /** Returns all bundles of the package, and the licences of the packages in them, each as { name, data }. */
 export async function bundlePackage() {
   const define = {
@@ -151,6 +183,7 @@ export async function bundlePackage() {
   const bundlePrograms = (entryPoints, chunkNames) =>
     build({
       ...PROGRAM_OPTIONS,
+      plugins: [REQUIRE_HTTP, REQUIRE_LARGE_PACKAGES],
       define,
       entryPoints,
       outdir: 'lib/bin',
@@ -159,6 +192,17 @@ export async function bundlePackage() {
     });
   const services = await bundlePrograms([...SERVICES.map(entryOf), ...PARTS], 'shared-[hash]');
   const commands = await bundlePrograms(COMMANDS.map(entryOf), 'command-[hash]');
+  const command = await build({
+    ...COMMAND_OPTIONS,
+    plugins: [REQUIRE_LARGE_PACKAGES],
+    define,
+    outdir: 'lib/bin',
+  });
+  const packages = await build({
+    ...COMMAND_OPTIONS,
+    entryPoints: LARGE_PACKAGES.map((name) => ({ in: name, out: basename(name) })),
+    outdir: 'lib/bin',
+  });
   const modules = await build({
     ...LIBRARY_OPTIONS,
     define,
@@ -177,12 +221,12 @@ export async function bundlePackage() {
     outdir: 'site',
     format: 'esm',
   });
-  const inputs = [services, commands, modules, common, dashboard].flatMap(({ metafile }) =>
+  const programs = [services, commands, command, packages];
+  const inputs = [...programs, modules, common, dashboard].flatMap(({ metafile }) =>
     Object.keys(metafile.inputs),
   );
   return [
-    ...filesOf(services, 'lib/bin'),
-    ...filesOf(commands, 'lib/bin'),
+    ...programs.flatMap((result) => filesOf(result, 'lib/bin')),
     ...filesOf(modules, 'lib/api'),
     ...filesOf(common, 'lib/api'),
     {

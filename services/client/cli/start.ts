@@ -1,25 +1,22 @@
 /** Loads and runs the program `relevo`, for both entry points (`../main.ts` and `tools/command/main.ts`). */
-import { statSync } from 'node:fs';
-import module from 'node:module';
-import { dirname, join } from 'node:path';
+import { subscribe } from 'node:diagnostics_channel';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
+import { loadCached } from './code-cache.js';
+import type * as Program from './program.js';
+
+/** The bundle of `program.ts`. The entry points and their chunks are two folders deep, in dist/ and in the package. */
+const BUNDLE = '../../lib/bin/program.cjs';
 
 export async function startProgram(): Promise<void> {
-  // Compiling takes a third of a short command, so Node 22 and later keep the compiled code.
-  const { enableCompileCache } = module as { enableCompileCache?: (directory: string) => unknown };
-  const cache = findCacheFolder(dirname(fileURLToPath(import.meta.url)), process.geteuid?.());
-  if (cache !== null) enableCompileCache?.(cache);
+  const file = fileURLToPath(new URL(BUNDLE, import.meta.url));
+  const { exports, saveCache } = loadCached(file, process.geteuid?.());
 
-  // A static import would be compiled before the cache is on.
-  const { runProgram } = await import('./program.js');
-  await runProgram();
-}
-
-/**
- * The cache is beside the code, because Node's default is in /tmp, where another user could plant code. Only the owner
- * of the code has one: after `sudo`, files of root would stop the owner's next build. Windows has no `user`.
- */
-export function findCacheFolder(code: string, user: number | undefined): string | null {
-  return user === undefined || statSync(code).uid === user ? join(code, '.compiled') : null;
+  // The cache gets only code that has run. After `--help` or an error, it would lack most of what a request needs.
+  let hasConnected = false;
+  subscribe('net.client.socket', () => (hasConnected = true));
+  process.once('exit', (code) => {
+    if (code === 0 && hasConnected) saveCache();
+  });
+  await (exports as typeof Program).runProgram();
 }

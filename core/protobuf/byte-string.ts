@@ -1,5 +1,6 @@
 /**
- * Copies between byte arrays and byte strings. A byte string is a JavaScript string with one character for each byte.
+ * Copies between byte arrays, byte strings and base64.
+ * A byte string is a JavaScript string with one character for each byte.
  * The store keeps keys and values in this form, because strings can be compared with `<` and used as keys of a Map.
  */
 
@@ -12,6 +13,9 @@ export interface ByteCopies {
   compare(left: Uint8Array, right: Uint8Array): number;
   /** Returns the first index of this byte from `start` on, or -1 if there is none. */
   indexOf(bytes: Uint8Array, byte: number, start: number): number;
+  toBase64(bytes: string): string;
+  /** For a text that is not base64, it may throw, or return any bytes. */
+  fromBase64(text: string): string;
 }
 
 /** String.fromCharCode gets the codes as arguments, and the number of arguments is limited. */
@@ -37,6 +41,8 @@ const PORTABLE_COPIES: ByteCopies = {
     return at < common ? (left[at] as number) - (right[at] as number) : left.length - right.length;
   },
   indexOf: (bytes, byte, start) => bytes.indexOf(byte, start),
+  toBase64: (bytes) => btoa(bytes),
+  fromBase64: (text) => atob(text),
 };
 
 /** The implementation in use. */

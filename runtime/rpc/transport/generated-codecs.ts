@@ -215,4 +215,7 @@ useCopies({
   write: (bytes, start, text) => void latin1Write.call(bytes, text, start, text.length),
   compare: (left, right) => Buffer.compare(left, right),
   indexOf: (bytes, byte, start) => indexOf.call(bytes, byte, start),
+  // On Node 20.12, `atob` would block the process for 0.1 s for each megabyte.
+  toBase64: (bytes) => Buffer.from(bytes, 'latin1').toString('base64'),
+  fromBase64: (text) => Buffer.from(text, 'base64').toString('latin1'),
 });

@@ -15,8 +15,13 @@ const terminal = terminalEnvironment();
 
 export async function commandsPage(): Promise<string> {
   const parts = [INTRODUCTION];
-  for (const { title, rows } of GROUPS) {
+  for (const { title, rows, isForPrompt } of GROUPS) {
     parts.push(`## ${title}`);
+    if (isForPrompt === true) {
+      const helps = await Promise.all(rows.map(([name]) => helpFor(name)));
+      parts.push(codeBlock(helps.map(toListEntry).join('\n')));
+      continue;
+    }
     for (const [name, , summary] of rows)
       parts.push(`### ${name}: ${summary}`, codeBlock(withoutHelpOption(await helpFor(name))));
   }
@@ -31,6 +36,15 @@ export async function commandsPage(): Promise<string> {
 /** Each command has `--help`, so the page lists it once, among the common options. */
 const withoutHelpOption = (help: string): string =>
   help.replace(/^ {2}-h, --help .*\n/m, '').replace(/\nOptions:\n(?! )/, '');
+
+/** The commands of the prompt are short, so they share a list. Nobody types `relevo` before them. */
+const toListEntry = (help: string): string =>
+  withoutHelpOption(help)
+    .replace(/^Usage: relevo (\S+) \[options\]/, '$1')
+    .replace('\nOptions:\n', '')
+    .split('\n')
+    .filter((line) => line !== '')
+    .join('\n    ');
 
 const codeBlock = (text: string): string => `\`\`\`text\n${text.trimEnd()}\n\`\`\``;
 

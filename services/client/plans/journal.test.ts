@@ -1,7 +1,10 @@
 import { formatEntry, Journal, JOURNAL_START } from './journal.js';
 
-test('a journal with a hole of zeros proves of no key that it was not written', () => {
+test.each([
+  ['a hole of zeros', '\0\0\0'],
+  ['a line of another format', 'sent "Yg=="'],
+])('a journal with %s proves of no key that it was not written', (_, line) => {
   const sent = formatEntry({ kind: 'sent' }, ['YQ==']);
   expect(new Journal(JOURNAL_START + sent).mayHaveWritten('Yg==')).toBe(false);
-  expect(new Journal(`${JOURNAL_START}${sent}\n\0\0\0`).mayHaveWritten('Yg==')).toBe(true);
+  expect(new Journal(`${JOURNAL_START}${sent}\n${line}`).mayHaveWritten('Yg==')).toBe(true);
 });

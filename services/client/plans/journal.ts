@@ -3,15 +3,19 @@
  * sent only after its entry `sent` is on the disk. So a crash can lose an answer, but never the fact that it was sent.
  *
  * The first line is `start`. Each further line is `sent KEYS`, `refused KEYS` or `written REVISION KEYS`. KEYS is a
- * JSON array of keys in base64, in the order of the transaction. The format also allows one quoted key in place of the
- * array, and `written` without a revision.
+ * JSON array of keys in base64, in the order of the transaction.
  */
 
 /** A journal that does not begin with this line may lack transactions. */
 export const JOURNAL_START = 'start';
 
-/** A line that was cut short does not match, because it lacks its last bracket or quote. */
-const ENTRY = /^(sent|refused|written)(?: (\d+))? (\[[\w+/=",]*\]|"[\w+/=]*")$/;
+/** A line that was cut short does not match, because it lacks its last bracket. */
+const ENTRY = /^(sent|refused|written (\d+)) (\[[\w+/=",]*\])$/;
+/**
+ * Shows that entries may be hidden. After a failed sync, even a later entry that was synced may read as zeros after a
+ * reboot. And a line with a key but no array is of another format.
+ */
+const UNREADABLE = /\0|^[^[\n]*"/m;
 
 /** A transaction is `sent` first. If no other event follows, its outcome is unknown. */
 export type WriteEvent =
@@ -25,8 +29,8 @@ export function formatEntry(event: WriteEvent, keys: readonly string[]): string 
 }
 
 export class Journal {
-  /** The revision at which each key was written, or null if the journal does not name it. */
-  readonly written = new Map<string, number | null>();
+  /** The revision at which each key was written. */
+  readonly written = new Map<string, number>();
   /** The keys of each transaction that has no answer. */
   readonly unanswered: readonly (readonly string[])[];
   readonly #isComplete: boolean;
@@ -41,12 +45,10 @@ export class Journal {
       const [, kind, revision, list] = ENTRY.exec(line) ?? [];
       if (list === undefined) continue;
       open.set(list, (open.get(list) ?? 0) + (kind === 'sent' ? 1 : -1));
-      if (kind !== 'written') continue;
-      for (const key of parseKeys(list))
-        this.written.set(key, revision === undefined ? null : Number(revision));
+      if (revision === undefined) continue;
+      for (const key of parseKeys(list)) this.written.set(key, Number(revision));
     }
-    // After a failed sync, even a later entry that was synced may read as zeros after a reboot.
-    this.#isComplete = lines[0] === JOURNAL_START && !text.includes('\0');
+    this.#isComplete = lines[0] === JOURNAL_START && !UNREADABLE.test(text);
     this.unanswered = [...open].filter(([, count]) => count > 0).map(([list]) => parseKeys(list));
     this.#unansweredKeys = new Set(this.unanswered.flat());
   }

@@ -62,7 +62,7 @@ export class Review {
   /** The newest known change of each key, without those of `takenBack`. */
   readonly #lastRevisions = new Map<string, number>();
   /** `Journal.written`, and the unanswered transactions that the history shows. */
-  readonly #written: Map<string, number | null>;
+  readonly #written: Map<string, number>;
 
   /** `states` must have been read before the history. */
   constructor(records: Records, states: readonly KeyState[], history: KeyHistory) {
@@ -94,7 +94,7 @@ export class Review {
     if (value === 'before') return 'done';
     const written = this.#written.get(key);
     if (value === 'other' || written === undefined) return 'conflict';
-    if (written !== null && (this.#lastRevisions.get(key) ?? 0) > written) return 'conflict';
+    if ((this.#lastRevisions.get(key) ?? 0) > written) return 'conflict';
     const { rollbacks } = this.#records;
     const mayRepeat = rollbacks.some((journal) => this.#mayHideWrite(journal, key, revisionNow));
     return mayRepeat ? 'conflict' : 'write';

@@ -71,13 +71,12 @@ export async function findOutdatedCreations(
   return new Set(creations.filter(({ key }) => changed.has(journalKey(key))));
 }
 
-/** Reads the changes of these sorted keys after the revision. A plan without a revision has no known history. */
+/** Reads the changes of these sorted keys after the revision. */
 async function readHistory(
   invocation: Invocation,
   steps: readonly Pick<Edit, 'key' | 'target'>[],
-  after: number | undefined,
+  after: number,
 ): Promise<KeyHistory> {
-  if (after === undefined) return { changes: [], isComplete: false };
   const client = await invocation.client();
   const byKey = new Map(steps.map((step) => [journalKey(step.key), step]));
   const changes: KeyChange[] = [];

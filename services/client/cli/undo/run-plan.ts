@@ -136,7 +136,7 @@ async function writePlan(
   invocation: Invocation,
   plan: Plan,
   batches: readonly Batch[],
-  origin: PlanOrigin & { readonly revision: number },
+  origin: PlanOrigin,
   { resumes, rollsBack }: EarlierPlans,
 ): Promise<ExitCode> {
   const { print, signal } = invocation;

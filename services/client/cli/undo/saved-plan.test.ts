@@ -1,5 +1,4 @@
 /** `undo --resume` and `undo --rollback`, on a node in memory. Its first write has revision 2. */
-import { createHash } from 'node:crypto';
 import {
   copyFileSync,
   existsSync,
@@ -165,22 +164,25 @@ describe('a rollback', () => {
   });
 });
 
-test('a plan without revisions is resumed and taken back', async () => {
-  const lines = ['YQ==', 'Yg==', 'Yw=='].map((key) => JSON.stringify([key, null, 'MQ==', 0]));
-  const sha256 = createHash('sha256').update(lines.join('')).digest('hex');
-  const plan = join(world.planDirectory, 'plan.jsonl');
-  mkdirSync(world.planDirectory);
-  writeFileSync(
-    plan,
-    [JSON.stringify({ plan: 1, clusterId: null, sha256 }), ...lines, ''].join('\n'),
-  );
-  writeFileSync(`${plan}.progress`, 'start\nsent "YQ=="\nsent "Yg=="\nwritten "YQ=="');
-  await write('a=1');
-  const resumed = await world.run('undo', '--resume', plan, '--yes');
-  expect([resumed.exit, await state()]).toEqual([1, 'a=1 c=1']);
-  const rolledBack = await world.run('undo', '--rollback', plan, '--yes');
-  expect([rolledBack.exit, await state()]).toEqual([0, '']);
-});
+test.each(['--resume', '--rollback'])(
+  '%s refuses a plan that an earlier build wrote, without a revision',
+  async (flag) => {
+    const plan = join(world.planDirectory, 'plan.jsonl');
+    mkdirSync(world.planDirectory);
+    writeFileSync(
+      plan,
+      `{"plan":1,"clusterId":"relevo-c4987cc7/1340479143","sha256":"180d9228a07d1b8ad688c3c601928c985eb19a53292b15d90440b06358141d02"}
+["eC9h",null,"MQ==",0]
+["eC9i",null,"MQ==",0]
+`,
+    );
+    writeFileSync(`${plan}.progress`, 'start\nsent "eC9h"\nsent "eC9i"\nwritten "eC9h"');
+    await write('x/a=1');
+    const { exit, err } = await world.run('undo', flag, plan, '--yes');
+    expect([exit, await state()]).toEqual([2, 'x/a=1']);
+    expect(err).toContain('it is a plan of an earlier build. Continue with that build');
+  },
+);
 
 describe('an unfinished plan', () => {
   let plan: string;

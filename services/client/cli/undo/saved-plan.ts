@@ -45,7 +45,7 @@ export interface PlanOrigin {
   /** The id of the cluster, or null if the cluster did not report its status. */
   readonly clusterId: string | null;
   /** A revision from before the plan's first write. The history after it shows what has happened to the keys. */
-  readonly revision?: number;
+  readonly revision: number;
   /** The name of the plan that this one takes back. */
   readonly rollsBack?: string | undefined;
 }
@@ -128,7 +128,7 @@ export class SavedPlan {
     return existsSync(this.#progressPath);
   }
 
-  /** Throws PreconditionFailed if the file is missing, damaged, or of another cluster. */
+  /** Throws PreconditionFailed if the file is missing, damaged, of another format, or of another cluster. */
   async read(clusterId: string | null): Promise<PlanContent> {
     const input = createReadStream(this.path);
     const hash = createHash('sha256');
@@ -143,6 +143,11 @@ export class SavedPlan {
         else throw new Error('it is not a plan of this release');
       }
       if (header?.sha256 !== hash.digest('hex')) throw new Error('it is damaged or incomplete');
+      if (!Number.isInteger(header.revision))
+        throw new Error(
+          'it is a plan of an earlier build. Continue with that build, or repeat the undo or import, or take its ' +
+            `writes back with a new undo. Then delete the files whose names begin with ${this.name}`,
+        );
       if (header.clusterId !== null && header.clusterId !== clusterId)
         throw new Error(
           `it is for the cluster ${header.clusterId}, and this one is ${clusterId ?? 'unknown'}`,
@@ -156,16 +161,16 @@ export class SavedPlan {
   }
 
   /** Returns the plan's journal, and what the rollbacks in `directory` have done to its cluster since. */
-  async readRecords({ clusterId, revision = 0 }: PlanOrigin, directory: string): Promise<Records> {
+  async readRecords({ clusterId, revision }: PlanOrigin, directory: string): Promise<Records> {
     const rollbacks: Journal[] = [];
     const takenBack = new Set<number>();
     for (const other of SavedPlan.list(directory)) {
       const header = await other.#readHeader();
       if (header?.rollsBack === undefined) continue;
       if (header.rollsBack === this.name) rollbacks.push(other.#readJournal());
-      else if (header.clusterId === clusterId && (header.revision ?? 0) > revision) {
+      else if (header.clusterId === clusterId && header.revision > revision) {
         for (const plan of [other, new SavedPlan(join(directory, header.rollsBack))])
-          for (const written of plan.#readJournal().written.values()) takenBack.add(written ?? 0);
+          for (const written of plan.#readJournal().written.values()) takenBack.add(written);
       }
     }
     return { journal: this.#readJournal(), rollbacks, takenBack };

@@ -4,9 +4,9 @@
  */
 import { Option } from 'commander';
 import { spawn } from 'node:child_process';
-import { setTimeout as pause } from 'node:timers/promises';
 import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import { healthText } from '#runtime/rpc/admin/admin.js';
+import { poll } from '#runtime/timers/poll.js';
 import { describeNode } from '../cluster/status-client.js';
 import { ANY_NODE, type Invocation } from '../invocation.js';
 import {
@@ -113,15 +113,14 @@ async function restartNode(
         'check the cluster with `relevo cluster`, and run this command again',
     );
   }
-  const deadline = performance.now() + Math.min(options.wait, OLD_PROCESS_MS_MAX);
-  while (!(await hasNewProcess(invocation, node))) {
-    if (performance.now() > deadline) {
-      throw new PreconditionFailed(
-        `${name}: the command did not restart the node, and the remaining nodes were not changed. Correct --run`,
-      );
-    }
-    await pause(POLL_MS);
+  const findNewProcess = async (): Promise<true | null> => {
     await waitUntilHealthy(invocation, options, `after ${name}`);
+    return (await hasNewProcess(invocation, node)) ? true : null;
+  };
+  if ((await poll(Math.min(options.wait, OLD_PROCESS_MS_MAX), findNewProcess, POLL_MS)) === null) {
+    throw new PreconditionFailed(
+      `${name}: the command did not restart the node, and the remaining nodes were not changed. Correct --run`,
+    );
   }
   await waitUntilHealthy(invocation, options, `after ${name}`);
   print.line(`${name}: healthy after ${((performance.now() - startedMs) / 1_000).toFixed(1)} s`);
@@ -189,18 +188,16 @@ async function waitUntilHealthy(
   { maxLag, wait: waitMs }: RollingOptions,
   stage: string,
 ): Promise<void> {
-  const deadline = performance.now() + waitMs;
-  for (;;) {
-    const problem = await findProblem(invocation, maxLag);
-    if (problem === null) return;
-    if (invocation.signal.aborted) throw new Interrupted();
-    if (performance.now() > deadline) {
-      throw new PreconditionFailed(
-        `${stage}: ${problem}, for ${waitMs / 1_000} s; correct this, and run this command again`,
-      );
-    }
-    await pause(POLL_MS);
-  }
+  let problem: string | null = null;
+  const findHealth = async (): Promise<true | null> => {
+    problem = await findProblem(invocation, maxLag);
+    if (problem !== null && invocation.signal.aborted) throw new Interrupted();
+    return problem === null ? true : null;
+  };
+  if ((await poll(waitMs, findHealth, POLL_MS)) !== null) return;
+  throw new PreconditionFailed(
+    `${stage}: ${problem}, for ${waitMs / 1_000} s; correct this, and run this command again`,
+  );
 }
 
 /** Returns why the next node must still wait, or null if the cluster is ready for it. */

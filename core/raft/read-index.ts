@@ -192,7 +192,7 @@ export function retryReadIndex(raft: RunningState): void {
 /** Completes the reads of this request and of all earlier ones. A null `index` means that the leader has changed. */
 export function onReadIndexReply(
   raft: RunningState,
-  { id, index, timeMs = 0 }: MessageOf<'read-index-reply'>,
+  { id, index, timeMs }: MessageOf<'read-index-reply'>,
 ): void {
   const { readIndexRequests } = raft;
   // This process never sent that id, so the reply is for an earlier process of this node.

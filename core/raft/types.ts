@@ -324,8 +324,8 @@ export type Effect =
       readonly type: 'read-ready';
       readonly id: number;
       readonly index: LogIndex;
-      /** The time in the leader's reply, or 0 if it has none. It is absent if this node is that leader. */
-      readonly timeMs?: number;
+      /** The time in the leader's reply. It is absent if this node is that leader. */
+      readonly timeMs?: number | undefined;
     }
   | {
       readonly type: 'read-failed';

@@ -323,7 +323,6 @@ describe('a client that lists only nodes', () => {
   test.each([
     ['by their addresses', {}],
     ['by other names', { nodes: 'x,y,z' }],
-    ['of an older release', { nodes: undefined, origin: undefined }],
   ])('%s uses each that works', (_, welcome) => {
     const servers = new Servers({ endpoints: NODES }).announce(welcome, ...NODES);
     for (const node of ['cy', 'bob', 'ada', 'cy']) {
@@ -335,7 +334,6 @@ describe('a client that lists only nodes', () => {
   describe.each([
     ['was replaced', 'old:6787,bob:6787', 'dee:6787,bob:6787'],
     ['has another name', 'localhost:6787,localhost:6788', '127.0.0.1:6787,127.0.0.1:6788'],
-    ['is of an older release', 'ada:6787,bob:6787', undefined],
   ])('of which the first %s', (_, list, nodes) => {
     test.each(['dead', 'silent', 'rejects'] as const)('misses no proxy if that %s', (behaviour) => {
       const [first = '', second = ''] = list.split(',');

@@ -348,7 +348,7 @@ test('a follower reports the login of a watch that has waited for the leader lon
   follower.ask(RequestKind.watch, watch, token);
   const openedAt = logins.deadline;
   logins.tick(follower.context, openedAt);
-  reads.confirmBatch(reads.closeBatch() ?? 0, 0);
+  reads.confirmBatch(reads.closeBatch() ?? 0, 0, 0);
   reads.answer(follower.context, openedAt);
   expect(reads.watches.tokens()).toEqual([token]);
   follower.forwarded.length = 0;

@@ -29,7 +29,7 @@ test('rule 30: a read waits for the index that the leader named; a mutant lets i
   const answered = (rules: typeof NODE_RULES): number => {
     const reads = new PendingReads(rules);
     reads.collect(read);
-    reads.confirmBatch(reads.closeBatch() ?? 0, 5);
+    reads.confirmBatch(reads.closeBatch() ?? 0, 5, 0);
     return reads.next(4, 1) === null ? 0 : 1;
   };
   expect(answered(NODE_RULES)).toBe(0);

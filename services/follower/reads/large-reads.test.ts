@@ -143,7 +143,7 @@ test('many large answers asked for at once leave in turns of bounded size, each 
 test('reads that may be answered at the same moment are answered in several turns, in order', () => {
   const bench = new Bench(filled(10, 100));
   for (let id = 1; id <= 8_000; id++) bench.ask(id, keyOf(1), '', 0, RequestKind.read);
-  bench.handler.reads.confirmBatch(bench.handler.reads.closeBatch() ?? 0, 10);
+  bench.handler.reads.confirmBatch(bench.handler.reads.closeBatch() ?? 0, 10, 0);
   while (bench.settle(0));
   expect(bench.turns.flat().map(({ id }) => id)).toEqual(
     Array.from({ length: 8_000 }, (_, at) => at + 1),
@@ -156,7 +156,7 @@ test('reads that may be answered at the same moment are answered in several turn
 test('the encoded bytes of short ranges count for the work limit of an event', () => {
   const bench = new Bench(filled(10, 20_000));
   for (let id = 1; id <= 100; id++) bench.ask(id, 'k', 'l', 0, RequestKind.read);
-  bench.handler.reads.confirmBatch(bench.handler.reads.closeBatch() ?? 0, 10);
+  bench.handler.reads.confirmBatch(bench.handler.reads.closeBatch() ?? 0, 10, 0);
   while (bench.settle(0));
   expect(bench.turns.flat()).toHaveLength(100);
   for (const turn of bench.turns) expect(bytesOf(turn)).toBeLessThan(2.5 * MEBIBYTE);

@@ -262,8 +262,8 @@ export class LongRanges {
   }
 
   /** Prefers the leader's time, because nothing protects a follower from its own wrong clock. */
-  #findTime({ leaderTimeMs = 0 }: LongRead): number | undefined {
-    return leaderTimeMs > 0 && leaderTimeMs < UNKNOWN_TIME_MS ? leaderTimeMs : this.#wallClockMs();
+  #findTime({ leaderTimeMs = UNKNOWN_TIME_MS }: LongRead): number | undefined {
+    return leaderTimeMs < UNKNOWN_TIME_MS ? leaderTimeMs : this.#wallClockMs();
   }
 
   #openRange(

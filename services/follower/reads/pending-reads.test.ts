@@ -38,7 +38,7 @@ describe('rule 30: a read waits until its index is applied', () => {
     const question = reads.closeBatch() ?? 0;
     expect(reads.closeBatch()).toBeNull();
     expect(answerable(reads, 99, 99)).toEqual([]);
-    reads.confirmBatch(question, 7);
+    reads.confirmBatch(question, 7, 0);
     expect(answerable(reads, 6, 99)).toEqual([]);
     expect(ids(answerable(reads, 7, 3))).toEqual([1, 2]);
     expect(answerable(reads, 8, 9)).toEqual([]);
@@ -51,8 +51,8 @@ describe('rule 30: a read waits until its index is applied', () => {
     const first = reads.closeBatch() ?? 0;
     reads.collect(read(2));
     const second = reads.closeBatch() ?? 0;
-    reads.confirmBatch(second, 9);
-    reads.confirmBatch(first, 7);
+    reads.confirmBatch(second, 9, 0);
+    reads.confirmBatch(first, 7, 0);
     expect(ids(answerable(reads, 8, 1))).toEqual([1]);
     expect(ids(answerable(reads, 9, 1))).toEqual([2]);
   });
@@ -88,7 +88,7 @@ test('a connection that is gone is answered nothing, wherever its reads wait', (
   reads.awaitRevision(read(6, { minRevision: 5, ...other }));
   reads.forget(1);
   expect(reads.size).toBe(3);
-  reads.confirmBatch(asked, 7);
+  reads.confirmBatch(asked, 7, 0);
   expect(ids(answerable(reads, 7, 9)).sort()).toEqual([2, 6]);
   expect(ids(reads.failBatch(failing))).toEqual([4]);
   expect(reads.size).toBe(0);
@@ -116,7 +116,7 @@ test('after the turn of an address, the reads of others go first, but not before
   for (const index of [10, 20]) {
     for (const [at, address] of ['a', 'a', 'b'].entries())
       reads.collect(read(index + at, { caller: { address } }));
-    reads.confirmBatch(reads.closeBatch() ?? 0, index);
+    reads.confirmBatch(reads.closeBatch() ?? 0, index, 0);
   }
   expect(reads.next(10, 0)?.id).toBe(10);
   reads.endTurn('a');

@@ -110,7 +110,7 @@ export class PendingReads {
   }
 
   /** Records the leader's index and time for the batch. `next` returns its reads when that index is applied. */
-  confirmBatch(batchId: number, index: number, leaderTimeMs = 0): void {
+  confirmBatch(batchId: number, index: number, leaderTimeMs: number): void {
     const batch = this.#unconfirmed.get(batchId);
     if (batch === undefined) return;
     this.#unconfirmed.delete(batchId);

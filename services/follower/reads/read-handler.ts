@@ -267,7 +267,7 @@ export class ReadHandler {
     return this.#pending.closeBatch();
   }
 
-  confirmBatch(batchId: number, index: number, leaderTimeMs?: number): void {
+  confirmBatch(batchId: number, index: number, leaderTimeMs: number): void {
     this.#pending.confirmBatch(batchId, index, leaderTimeMs);
   }
 

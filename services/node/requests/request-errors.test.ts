@@ -79,7 +79,8 @@ test('a long read that cannot begin ends, and holds no memory', () => {
   };
   const leader = new LoneLeader(100, { clientMemory: memory, wallClockMs });
   isBroken = true;
-  const reply = leader.ask(RequestKind.read, { method: METHODS.Snapshot.number });
+  // A stale snapshot has no time from the leader, and reads this clock.
+  const reply = leader.ask(RequestKind.staleRead, { method: METHODS.Snapshot.number });
   expect(reply).toMatchObject({ code: 'internal', more: false });
   expect([memory.bytes, leader.handler.waiting]).toEqual([0, 0]);
 });

@@ -298,7 +298,7 @@ describe('leases', () => {
     const question = bench.handler.reads.closeBatch() ?? 0;
     bench.settle(0);
     expect(bench.replies).toEqual([]);
-    bench.handler.reads.confirmBatch(question, 1);
+    bench.handler.reads.confirmBatch(question, 1, 0);
     bench.settle(1);
     expect(bench.replies).toMatchObject([{ id: 1, outcome: Outcome.ok }]);
   });
@@ -306,7 +306,7 @@ describe('leases', () => {
   test('a new leader answers when it has applied the entries of earlier terms', () => {
     const bench = new Bench({}, { role: 'leader', hasAppliedOwnTerm: false });
     bench.ask(RequestKind.leaderRead, 1, messageOf('LeaseKeepAlive', { ID: 7 }));
-    bench.handler.reads.confirmBatch(bench.handler.reads.closeBatch() ?? 0, 0);
+    bench.handler.reads.confirmBatch(bench.handler.reads.closeBatch() ?? 0, 0, 0);
     bench.settle(0);
     expect([bench.replies, bench.handler.waiting]).toEqual([[], 1]);
   });
@@ -321,7 +321,7 @@ describe('leases', () => {
     bench.ask(RequestKind.leaderRead, 1, messageOf('LeaseKeepAlive', { ID: 7 }));
     for (const now of [0, 20, 40]) {
       reads.tick(now);
-      reads.confirmBatch(reads.closeBatch() ?? 0, 0);
+      reads.confirmBatch(reads.closeBatch() ?? 0, 0, 0);
       reads.answer({ ...answering, leadership: bench.leader }, now);
       expect(reads.deadline).toBe(now + 20);
     }
@@ -341,7 +341,7 @@ describe('leases', () => {
     const message = messageOf('ListLeases', {});
     bench.ask(RequestKind.leaderRead, 1, message);
     const question = bench.handler.reads.closeBatch() ?? 0;
-    bench.handler.reads.confirmBatch(question, 0);
+    bench.handler.reads.confirmBatch(question, 0, 0);
     bench.handler.reads.answer(
       { store: new Store(), leadership: null, hasAppliedOwnTerm: true },
       1,

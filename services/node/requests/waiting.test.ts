@@ -123,7 +123,7 @@ test('a batch that has lost its reads does not delay the next one', () => {
   const { reads } = node.handler;
   for (const id of [1, 2]) {
     send(GET, { id, timeoutMs: id * 1_000 });
-    reads.confirmBatch(reads.closeBatch() ?? 0, node.store.appliedIndex + 1);
+    reads.confirmBatch(reads.closeBatch() ?? 0, node.store.appliedIndex + 1, 0);
   }
   expect(shown(node.pass(1_500))).toEqual(['1 timeout']);
   new Driver(node.store).do(put('a', 'new'));

@@ -117,7 +117,7 @@ export class LoneLeader {
   settle(): Reply[] {
     this.#commit();
     const question = this.handler.reads.closeBatch();
-    if (question !== null) this.handler.reads.confirmBatch(question, this.store.appliedIndex);
+    if (question !== null) this.handler.reads.confirmBatch(question, this.store.appliedIndex, 0);
     for (let turn = 0; turn < 10; turn++) {
       this.#now += 10;
       this.handler.reads.answer(this.#context, this.#now);

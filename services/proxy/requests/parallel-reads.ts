@@ -171,7 +171,8 @@ export class ParallelReads {
 
   isConfirmed({ pending: { ping }, reply: { evidence } }: HeldReply): boolean {
     if (evidence === undefined || typeof ping?.answer !== 'object') return false;
-    const hasDueKey = (evidence.deadlineMs ?? Infinity) <= (ping.answer.timeMs ?? 0);
+    const { deadlineMs } = evidence;
+    const hasDueKey = deadlineMs !== undefined && deadlineMs <= (ping.answer.timeMs ?? Infinity);
     return !hasDueKey && this.#rules.provesCurrent(evidence, ping.answer);
   }
 

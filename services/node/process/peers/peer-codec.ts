@@ -182,7 +182,7 @@ function toRaftMessage(term: Term, { $case, value }: RaftBody): Message {
     case 'readIndexReply': {
       const index = value.index === undefined ? null : logIndex(value.index);
       const { id, timeMs } = value;
-      return { type: 'read-index-reply', term, id, index, ...(timeMs > 0 && { timeMs }) };
+      return { type: 'read-index-reply', term, id, index, timeMs };
     }
     case 'snapshotChunk': {
       const membership = { voters: value.voters.map(nodeId), learners: value.learners.map(nodeId) };

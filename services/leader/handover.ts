@@ -20,6 +20,7 @@ export interface HandoverDependencies {
   readonly applier: { readonly hasEntries: boolean };
   readonly proposals: Proposals;
   readonly transfers: Transfers;
+  readonly outbox: RaftEvent[];
 }
 
 export class Handover {
@@ -56,11 +57,10 @@ export class Handover {
    * Hands over from a stalled disk, but only if another voter has a faster one. The disks can only be compared while
    * they write, so an idle leader proposes a no-op.
    */
-  checkDisk(): RaftEvent | null {
-    const { raft, health, proposals } = this.#dependencies;
-    if (!health.disk.isStalled) return null;
-    if (health.disk.isSlowest) return { type: 'disk-stalled' };
-    if (raft.durableIndex === raft.lastIndex) proposals.addOwn({ kind: 'no-op' });
-    return null;
+  checkDisk(): void {
+    const { raft, health, proposals, outbox } = this.#dependencies;
+    if (!health.disk.isStalled) return;
+    if (health.disk.isSlowest) outbox.push({ type: 'disk-stalled' });
+    else if (raft.durableIndex === raft.lastIndex) proposals.addOwn({ kind: 'no-op' });
   }
 }

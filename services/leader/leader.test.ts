@@ -22,7 +22,7 @@ function newLeader() {
   const counters = new ReplicaCounters();
   const passwordJobs = new PasswordJobs(PORTS);
   const kept: number[][] = [];
-  const leader = createLeader(
+  const { leader, parts } = createLeader(
     { config: CONFIG, ports: PORTS, counters, replies, passwordJobs },
     store,
     kept,
@@ -45,15 +45,23 @@ function newLeader() {
     leader.accept({ connection: CLIENT, id, session: 0, sequence: 0 }, request, context, 0);
   };
   const apply = (index: number): void => leader.onApplied(index, store.apply(index, PUT), false);
-  return { leader, kept, context, put, apply, answers: () => replies.take().get(CLIENT) ?? [] };
+  return {
+    leader,
+    parts,
+    kept,
+    context,
+    put,
+    apply,
+    answers: () => replies.take().get(CLIENT) ?? [],
+  };
 }
 
 test('a write is answered when its entry is applied, and not before', () => {
-  const { leader, put, apply, answers } = newLeader();
+  const { leader, parts, put, apply, answers } = newLeader();
   put(1);
   put(2);
-  expect(leader.proposals.queued[0]).toEqual({ kind: 'command', text: PUT });
-  leader.proposals.onAppended(1);
+  expect(parts.proposals.queued[0]).toEqual({ kind: 'command', text: PUT });
+  parts.proposals.onAppended(1);
   expect(answers()).toEqual([]);
   apply(1);
   expect(answers()).toMatchObject([{ id: 1, outcome: Outcome.ok }]);
@@ -61,9 +69,9 @@ test('a write is answered when its entry is applied, and not before', () => {
 });
 
 test('after a step down the outcome is unknown, and another entry at that index answers nobody', () => {
-  const { leader, put, apply, answers } = newLeader();
+  const { leader, parts, put, apply, answers } = newLeader();
   put(1);
-  leader.proposals.onAppended(1);
+  parts.proposals.onAppended(1);
   leader.end({ type: 'stepped-down', successor: null });
   apply(1);
   expect(answers()).toMatchObject([{ id: 1, outcome: Outcome.unknown }]);
@@ -83,9 +91,9 @@ test.each([
   [{ type: 'stepped-down', successor: nodeId(2) } as const, 'not-leader', 2],
   [{ type: 'failed', message: 'the disk failed.' } as const, 'stopping', 0],
 ])('%j answers the waiting and the queued writes, and keeps no snapshot', (reason, code, hint) => {
-  const { leader, kept, put, answers } = newLeader();
+  const { leader, parts, kept, put, answers } = newLeader();
   put(1);
-  leader.writes.throttle.setRate('follower', 1);
+  parts.writes.throttle.setRate('follower', 1);
   put(2);
   leader.end(reason);
   expect(answers()).toMatchObject([
@@ -96,9 +104,9 @@ test.each([
 });
 
 test('when the disk fails, only the writes in the log have an unknown outcome', () => {
-  const { leader, put, answers } = newLeader();
+  const { leader, parts, put, answers } = newLeader();
   put(1);
-  leader.proposals.onAppended(1);
+  parts.proposals.onAppended(1);
   put(2);
   leader.end({ type: 'failed', message: 'the disk failed.' });
   expect(answers()).toMatchObject([
@@ -108,8 +116,8 @@ test('when the disk fails, only the writes in the log have an unknown outcome', 
 });
 
 test('a write that waits for a new leader to catch up does not keep that leader busy', () => {
-  const { leader, context, put } = newLeader();
-  const { writes } = leader;
+  const { parts, context, put } = newLeader();
+  const { writes } = parts;
   writes.throttle.setRate('follower', 1_000_000);
   put(1);
   const resumed: number[] = [];

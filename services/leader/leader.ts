@@ -4,11 +4,11 @@
  *
  * The way of a write:
  * 1. `accept` checks it (`write-checks.ts`), and queues its entry when its turn has come (`writes.ts`).
- * 2. Raft gets the queue as one batch (`prepareBatch`), and commits it when a majority has it on disk.
+ * 2. Raft gets the queue as one batch (`closeBatch`), and commits it when a majority has it on disk.
  * 3. The node applies the entry, and only then `onApplied` answers the client (Raft paper, section 5.3).
  *
- * By its clock, the leader proposes entries of its own (`tick`). It only reads Raft: a method that needs a step of Raft
- * returns the event.
+ * By its clock, the leader proposes entries of its own (`tick`). It only reads Raft. All that it wants from Raft,
+ * such as a batch, a transfer or a change of members, leaves through `takeEvent`.
  */
 import { ANONYMOUS, RequestKind, type ReadEvidence, type Request } from '#core/envelope/frames.js';
 import { check, checkEqual } from '#core/invariants/checks.js';
@@ -17,67 +17,34 @@ import {
   epochIdFrom,
   isCommand,
   isWrite,
-  setsDeadline,
   type Applied,
   type ByteString,
   type ClusterContext,
+  type Command,
   type LeaseDeadlines,
-  type Member,
   type RequestLimits,
-  type Store,
 } from '#core/kv/index.js';
-import type { EntryBody, NodeId, RaftView, RaftEvent } from '#core/raft/index.js';
+import type { NodeId, RaftEvent, SnapshotMeta } from '#core/raft/index.js';
+import type { TransferLeadershipRequest } from '#proto/generated/messages.js';
 import { auditWrite } from '#services/replica/audit.js';
-import type { LeaderClock } from '#services/replica/clock.js';
-import type { ConnectionId, Ports } from '#services/replica/ports.js';
-import type { ReplicaConfig } from '#services/replica/replica-config.js';
-import type { ReplicaCounters } from '#services/replica/replica-counters.js';
-import type { Replies, WriteSource } from '#services/replica/replies.js';
+import type { ConnectionId, PasswordResult } from '#services/replica/ports.js';
+import type { WriteSource } from '#services/replica/replies.js';
 import type { LeaderForReads, RequestContext } from '#services/replica/request-context.js';
 import { identifyUser } from '#services/replica/users.js';
 import { validateRequest, wrongKindRefusal } from '#services/replica/validation.js';
-import { CatchUp, type CatchUpDependencies } from './catch-up.js';
-import { createView, LeaderDuties, type LeaderView } from './duties.js';
-import { Handover, type HandoverDependencies } from './handover.js';
-import { findInherited } from './inherited-entries.js';
-import { KeyExpiry } from './key-expiry.js';
-import { MemberChanges } from './member-changes.js';
-import { MemberRecords } from './member-records.js';
-import { PasswordChecks } from './password-checks.js';
-import type { PasswordJobs } from './password-jobs.js';
-import { Proposals } from './proposals.js';
-import { ReadOnly } from './read-only.js';
-import { Sessions } from './sessions.js';
-import type { LogGrowth } from './snapshot-schedule.js';
-import { Transfers } from './transfers.js';
-import { WriteChecks } from './write-checks.js';
-import { Writes } from './writes.js';
+import { createView, type LeaderView } from './duties.js';
+import { createParts, type LeaderDependencies, type LeaderParts } from './parts.js';
+import type { HashedWrite } from './password-checks.js';
+import type { RunningJob } from './password-jobs.js';
+import type { WaitingWrite, WriteThrottle } from './write-throttle.js';
 
-/** The parts of the node that a leader uses. They outlive it. */
-export interface LeaderDependencies {
-  readonly config: ReplicaConfig;
-  readonly ports: Ports;
-  readonly counters: ReplicaCounters;
-  readonly replies: Replies;
-  readonly passwordJobs: PasswordJobs;
-  readonly raft: RaftView;
-  readonly clock: LeaderClock;
-  readonly storage: CatchUpDependencies['storage'];
-  readonly health: HandoverDependencies['health'];
-  readonly cluster: Pick<ClusterContext, 'list' | 'describe'>;
-  /** The id of this node's data directory. */
-  readonly storeId: string;
-  readonly members: {
-    readonly connected: ReadonlyMap<NodeId, Member>;
-    knowsReadOnly(node: NodeId): boolean;
-  };
-  readonly applier: {
-    readonly store: Store;
-    readonly hasEntries: boolean;
-    readonly entriesAllowed: number;
-    readonly memory: { writeRate(store: Store): number };
-    growth(snapshotBytes: number): LogGrowth;
-  };
+/** What a leader holds, for the status and the metrics. */
+export interface LeaderLoad {
+  /** The size of the clients' proposals that are not applied yet. */
+  readonly proposedBytes: number;
+  /** The number of those proposals that are in the log. */
+  readonly countInLog: number;
+  readonly throttle: Readonly<Pick<WriteThrottle, 'size' | 'rates' | 'isDelaying'>>;
 }
 
 export type EndReason =
@@ -89,50 +56,28 @@ export type EndReason =
 const LEASE_ELECTION_TIMEOUTS_MIN = 1.5;
 
 export class Leader implements LeaderForReads {
-  readonly proposals: Proposals;
-  readonly writes: Writes;
-  readonly passwords: PasswordChecks;
-  readonly duties: LeaderDuties;
-  readonly transfers: Transfers;
-  readonly catchUp: CatchUp;
   readonly #dependencies: LeaderDependencies;
+  readonly #parts: LeaderParts;
   readonly #limits: RequestLimits;
-  readonly #checks: WriteChecks;
-  readonly #readOnly: ReadOnly;
-  readonly #sessions: Sessions;
-  readonly #memberChanges: MemberChanges;
-  readonly #memberRecords: MemberRecords;
-  readonly #handover: Handover;
   /** Whether this leader's epoch is not in the log yet. */
   #needsEpoch: boolean;
-  /** Whether a proxy has asked for evidence, and Raft does not know that yet. */
-  #hasGivenEvidence = false;
   /** The one entry whose commit latency is measured. So the cost does not grow with the load. */
   #latencySample: { readonly index: number; readonly appendedAt: number } | null = null;
 
-  constructor(dependencies: LeaderDependencies, now: number) {
-    const { config, ports, counters, replies, raft, applier, storeId, members } = dependencies;
+  constructor(
+    dependencies: LeaderDependencies,
+    now: number,
+    parts = createParts(dependencies, now),
+  ) {
+    const { config, ports, raft, applier } = dependencies;
     const { store } = applier;
     const leaseMsMin = LEASE_ELECTION_TIMEOUTS_MIN * config.electionTimeoutMsMin;
     this.#dependencies = dependencies;
+    this.#parts = parts;
     this.#limits = { ...config.limits, leaseTtlMin: Math.ceil(leaseMsMin / 1_000) };
 
-    const keys = new KeyExpiry(findInherited(raft, store.appliedIndex, setsDeadline));
-    const duties = (this.duties = new LeaderDuties(config.leader, now, keys));
-    const proposals = (this.proposals = new Proposals(ports, counters, replies));
-    const transfers = (this.transfers = new Transfers(dependencies));
-    this.writes = new Writes({ ...dependencies, proposals, duties });
-    this.#readOnly = new ReadOnly({ ...dependencies, proposals, writes: this.writes });
-    this.#sessions = new Sessions({ config, ports, replies, proposals, duties });
-    this.#checks = new WriteChecks({ ...dependencies, proposals, sessions: this.#sessions });
-    this.passwords = new PasswordChecks({ ...dependencies, proposals, checks: this.#checks });
-    this.#memberChanges = new MemberChanges({ ...dependencies, proposals, transfers });
-    this.#memberRecords = new MemberRecords(config, storeId, members.connected);
-    this.#handover = new Handover({ ...dependencies, proposals, transfers });
-    this.catchUp = new CatchUp(dependencies);
-
     // No keep-alive succeeds until the entries of earlier leaders are applied.
-    duties.holdExpiries(raft.lastIndex);
+    parts.duties.holdExpiries(raft.lastIndex);
     this.paceForSnapshot();
     // A simulated node may have no random generator (`secret`). Such a node then needs an epoch only if its data was
     // restored or imported, in which case `source` is set.
@@ -142,14 +87,43 @@ export class Leader implements LeaderForReads {
 
   /** The number of writes that wait, or are proposed and not applied yet. */
   get unfinished(): number {
-    const { countBeforeLog, countInLog } = this.proposals;
-    return this.writes.throttle.size + this.#memberChanges.size + countBeforeLog + countInLog;
+    const { writes, memberChanges, proposals } = this.#parts;
+    return (
+      writes.throttle.size + memberChanges.size + proposals.countBeforeLog + proposals.countInLog
+    );
   }
 
-  /** When `tick` or `writes.resume` is due, in ms. */
+  get load(): LeaderLoad {
+    const { proposals, writes } = this.#parts;
+    return {
+      proposedBytes: proposals.bytes,
+      countInLog: proposals.countInLog,
+      throttle: writes.throttle,
+    };
+  }
+
+  /** Whether `closeBatch` has entries for Raft. */
+  get hasBatch(): boolean {
+    return this.#parts.proposals.queued.length > 0;
+  }
+
+  /** Whether requests wait for `resume`. */
+  get hasPostponed(): boolean {
+    return this.#parts.writes.throttle.size > 0;
+  }
+
+  /** When `tick` or `resume` is due, in ms. */
   get deadline(): number {
-    const { duties, writes, passwords, proposals } = this;
+    const { duties, writes, passwords, proposals } = this.#parts;
     return Math.min(duties.deadline, writes.deadline, passwords.deadline, proposals.deadline);
+  }
+
+  /**
+   * Returns the next event for Raft, or null. The node must pass on all events after each call of `tick`, `closeBatch`
+   * and `advance`, because they were decided for Raft's present state. Those of requests can wait for the end of the event.
+   */
+  takeEvent(): RaftEvent | null {
+    return this.#parts.outbox.shift() ?? null;
   }
 
   /** Handles a write, a login, or a request about a session. */
@@ -158,9 +132,9 @@ export class Leader implements LeaderForReads {
     const { auth } = context.store;
     if (
       !context.hasAppliedOwnTerm &&
-      (!this.#readOnly.isOpen || dependsOnLogins(request, context))
+      (!this.#parts.readOnly.isOpen || dependsOnLogins(request, context))
     ) {
-      this.writes.postpone(source, request, now);
+      this.#parts.writes.postpone(source, request, now);
       return;
     }
 
@@ -169,14 +143,14 @@ export class Leader implements LeaderForReads {
         this.#acceptWrite(source, request, context, now);
         return;
       case RequestKind.login:
-        this.passwords.logIn(source, request, auth, now);
+        this.#parts.passwords.logIn(source, request, auth, now);
         return;
       case RequestKind.openSession:
       case RequestKind.closeSession:
       case RequestKind.keepAlive: {
         const user = identifyUser(request.caller ?? ANONYMOUS, auth, ports);
-        const isHandled = this.#sessions.handle(source, request, user, context, now);
-        if (!isHandled) this.writes.postpone(source, request, now);
+        const isHandled = this.#parts.sessions.handle(source, request, user, context, now);
+        if (!isHandled) this.#parts.writes.postpone(source, request, now);
         return;
       }
       default: {
@@ -190,7 +164,7 @@ export class Leader implements LeaderForReads {
     const { replies } = this.#dependencies;
     const parsed = validateRequest(request, this.#limits);
     const setsPassword = parsed.kind === 'new-password';
-    const operation = setsPassword ? this.passwords.withVerifier(parsed, request) : parsed;
+    const operation = setsPassword ? this.#parts.passwords.withVerifier(parsed, request) : parsed;
     if (operation.kind === 'refused' || !isWrite(operation)) {
       const refusal = wrongKindRefusal(operation);
       replies.events.onFailedWrite('refused', source, refusal.code);
@@ -198,34 +172,75 @@ export class Leader implements LeaderForReads {
       return;
     }
 
-    const write = this.#checks.admit(source, request, operation, context, now);
-    if (write === null || !this.#readOnly.admit(source, request, write, now)) return;
+    const write = this.#parts.checks.admit(source, request, operation, context, now);
+    if (write === null || !this.#parts.readOnly.admit(source, request, write, now)) return;
 
     if (setsPassword && parsed.password !== null)
-      this.passwords.setPassword(source, request, write, parsed.password, context.store, now);
+      this.#parts.passwords.setPassword(
+        source,
+        request,
+        write,
+        parsed.password,
+        context.store,
+        now,
+      );
     else if (operation.kind === 'change-member')
-      this.#memberChanges.add(source, request, { ...write, operation }, now);
-    else this.writes.propose(source, request, write, context, now);
+      this.#parts.memberChanges.add(source, request, { ...write, operation }, now);
+    else this.#parts.writes.propose(source, request, write, context, now);
+  }
+
+  /** Passes the waiting requests whose turn has come to `handle`, which must route them again. */
+  resume(context: RequestContext, now: number, handle: (write: WaitingWrite) => void): void {
+    this.#parts.writes.resume(context, now, handle);
+  }
+
+  /** Continues the request of a finished job. Returns a write that must be routed again, now with its hash. */
+  onPasswordResult(
+    job: RunningJob | null,
+    result: PasswordResult,
+    now: number,
+  ): HashedWrite | null {
+    return this.#parts.passwords.onResult(job, result, this.#dependencies.applier.store.auth, now);
+  }
+
+  renewLogin(id: number, lifetimeMs: number, now: number): void {
+    this.#parts.duties.logins.renew(id, lifetimeMs, now);
+  }
+
+  /** Implements `ClusterContext.transfer`. */
+  transfer(
+    request: TransferLeadershipRequest,
+    now: number,
+    onAttempt: () => void,
+  ): ReturnType<ClusterContext['transfer']> {
+    return this.#parts.transfers.handleRequest(request, now, onAttempt);
+  }
+
+  /** Returns the index after which followers still need the log, although this snapshot could replace it. */
+  keepAfter(snapshot: SnapshotMeta, now: number): number {
+    return this.#parts.catchUp.keepAfter(snapshot, now);
   }
 
   /** Drops the waiting requests of a closed connection. Its proposals and running password jobs continue. */
   forget(connection: ConnectionId): void {
-    this.writes.forget(connection);
-    this.#memberChanges.forget(connection);
-    this.passwords.forget(connection);
+    this.#parts.writes.forget(connection);
+    this.#parts.memberChanges.forget(connection);
+    this.#parts.passwords.forget(connection);
   }
 
   /** Slows writes down if an unfinished snapshot keeps too many old versions in memory. */
   paceForSnapshot(): void {
     const { store, memory } = this.#dependencies.applier;
-    this.writes.throttle.setRate('snapshot', memory.writeRate(store));
+    this.#parts.writes.throttle.setRate('snapshot', memory.writeRate(store));
   }
 
-  /** Returns the queued entries for Raft, which answers with `onAppended` or `onRefused`. */
-  prepareBatch(): readonly EntryBody[] {
+  /** Offers the queued entries to Raft, which answers with `onAppended` or `onRefused`. */
+  closeBatch(): void {
+    if (!this.hasBatch) return;
+    const { proposals, outbox } = this.#parts;
     this.#queueEpoch();
-    this.#dependencies.counters.proposed += this.proposals.queued.length;
-    return this.proposals.queued;
+    this.#dependencies.counters.proposed += proposals.queued.length;
+    outbox.push({ type: 'propose', bodies: proposals.queued });
   }
 
   /**
@@ -235,19 +250,19 @@ export class Leader implements LeaderForReads {
   #queueEpoch(): void {
     if (!this.#needsEpoch) return;
     const { config, ports, clock } = this.#dependencies;
-    const [first] = this.proposals.queued;
+    const [first] = this.#parts.proposals.queued;
     if (first?.kind === 'command' && isCommand(first, 'begin-epoch')) return;
     const id = epochIdFrom(ports.secret?.() ?? 0);
     const clockUs = (clock.timeMs ?? 0) * 1_000;
     const text = encodeCommand({ kind: 'begin-epoch', leader: config.name, id, clockUs });
-    this.proposals.addOwn({ kind: 'command', text }, /* position */ 0);
+    this.#parts.proposals.addOwn({ kind: 'command', text }, /* position */ 0);
   }
 
   /** Raft has appended the batch to the log, from `firstIndex` on. */
   onAppended(firstIndex: number, now: number): void {
-    this.proposals.onAppended(firstIndex);
+    this.#parts.proposals.onAppended(firstIndex);
     this.#needsEpoch = false;
-    this.duties.onProposalsAccepted();
+    this.#parts.duties.onProposalsAccepted();
     this.#latencySample ??= { index: firstIndex, appendedAt: now };
   }
 
@@ -255,12 +270,12 @@ export class Leader implements LeaderForReads {
   onRefused(leader: NodeId | null): void {
     const { config, counters, replies } = this.#dependencies;
     const message = `${config.name} is transferring the leadership; send it again.`;
-    for (const source of this.proposals.takeQueued()) {
+    for (const source of this.#parts.proposals.takeQueued()) {
       counters.proposalsFailed++;
       replies.notDone(source, 'not-leader', message, leader ?? 0);
     }
-    this.duties.onProposalsRefused();
-    this.#memberRecords.compareAgain();
+    this.#parts.duties.onProposalsRefused();
+    this.#parts.memberRecords.compareAgain();
   }
 
   onCommitted(index: number, now: number): void {
@@ -271,27 +286,32 @@ export class Leader implements LeaderForReads {
     this.#latencySample = null;
   }
 
+  /** Returns the command that a client has proposed at this index, so that the node need not decode the entry. */
+  commandAt(index: number): Command | null {
+    return this.#parts.proposals.get(index)?.command ?? null;
+  }
+
   /**
    * Answers the client that waits for the entry at `index`, which is now applied. `isRepeat` says that the write was
    * deduplicated: `result` is the stored result of an earlier attempt.
    */
   onApplied(index: number, result: Applied | null, isRepeat: boolean): void {
-    const proposal = this.proposals.take(index);
+    const proposal = this.#parts.proposals.take(index);
     if (proposal === undefined || result === null) return;
 
     const { ports, replies } = this.#dependencies;
     const { command, address } = proposal;
     try {
       if (command.kind === 'login') {
-        this.passwords.answerLogin(proposal, command, result);
+        this.#parts.passwords.answerLogin(proposal, command, result);
         return;
       }
 
-      if (command.kind === 'close-session') this.duties.sessions.remove(command.session);
+      if (command.kind === 'close-session') this.#parts.duties.sessions.remove(command.session);
       const isRevoke = command.kind === 'write' && command.operation.kind === 'revoke';
       // A deduplicated revoke must keep the timer, because the lease id may have been granted again.
       if (isRevoke && result.kind === 'revoke' && !isRepeat)
-        this.duties.leases.remove(command.operation.lease);
+        this.#parts.duties.leases.remove(command.operation.lease);
 
       const refusal = result.kind === 'refused' ? result : null;
       if (refusal !== null) replies.events.onFailedWrite('refused', proposal, refusal.code);
@@ -303,28 +323,28 @@ export class Leader implements LeaderForReads {
   }
 
   /** Decides what depends on the applied entries: the next change of members, or a handover during the replay. */
-  advance(hasAppliedOwnTerm: boolean, now: number): RaftEvent | null {
-    this.#handover.checkReplay(hasAppliedOwnTerm, now);
-    return this.#memberChanges.advance(hasAppliedOwnTerm, now) ?? this.transfers.takeAttempt();
+  advance(hasAppliedOwnTerm: boolean, now: number): void {
+    this.#parts.handover.checkReplay(hasAppliedOwnTerm, now);
+    this.#parts.memberChanges.advance(hasAppliedOwnTerm, now);
   }
 
-  /** Runs the timers that are due. Returns the promotion of a learner, and the handover from a stalled disk. */
-  tick(now: number): RaftEvent[] {
-    const { auth } = this.#dependencies.applier.store;
-    this.proposals.tick(now);
-    if (now >= this.passwords.deadline) this.passwords.tick(auth, now);
-    if (now < this.duties.deadline) return [];
-    if (!this.duties.postponeAfterPause(now)) this.#performDuties(now);
-    this.#handover.checkClock(now);
-    const events = [this.#memberChanges.findPromotion(now), this.#handover.checkDisk()];
-    return events.filter((event) => event !== null);
+  /** Runs the timers that are due. */
+  tick(now: number): void {
+    const { proposals, passwords, duties, memberChanges, handover } = this.#parts;
+    proposals.tick(now);
+    if (now >= passwords.deadline) passwords.tick(this.#dependencies.applier.store.auth, now);
+    if (now < duties.deadline) return;
+    if (!duties.postponeAfterPause(now)) this.#performDuties(now);
+    memberChanges.checkPromotion(now);
+    handover.checkDisk();
+    handover.checkClock(now);
   }
 
   /** Proposes records of members, expiries, compactions and snapshot markers, and measures the followers. */
   #performDuties(now: number): void {
     const { raft, applier, counters, clock } = this.#dependencies;
-    const { duties, proposals, catchUp } = this;
-    const memberCommands = this.#memberRecords.takeCommands(
+    const { duties, proposals, catchUp } = this.#parts;
+    const memberCommands = this.#parts.memberRecords.takeCommands(
       raft.membership,
       applier.store,
       raft.progress(),
@@ -338,7 +358,7 @@ export class Leader implements LeaderForReads {
     if (commands.length === 0 && raft.idleHeartbeatAt !== null)
       duties.alignWithHeartbeat(raft.idleHeartbeatAt, now);
     catchUp.poll(now);
-    this.writes.throttle.setRate('follower', 1_000 * catchUp.writeRateMax);
+    this.#parts.writes.throttle.setRate('follower', 1_000 * catchUp.writeRateMax);
     for (const command of [...memberCommands, ...commands]) {
       proposals.addOwnCommand(command.kind === 'expire-lease' ? { ...command, timeMs } : command);
       if (command.kind === 'expire-session') counters.sessionsExpired += 1;
@@ -351,28 +371,32 @@ export class Leader implements LeaderForReads {
     const { raft, applier } = this.#dependencies;
     const growth = applier.growth(raft.snapshot?.size ?? 0);
     const view = createView(applier.store, raft.lastIndex, growth, wallClockMs);
-    return { ...view, isReadOnly: !this.#readOnly.isOpen };
+    return { ...view, isReadOnly: !this.#parts.readOnly.isOpen };
   }
 
   onGreeting(): void {
-    this.#memberRecords.compareAgain();
+    this.#parts.memberRecords.compareAgain();
   }
 
   leaseDeadlines(now: number): LeaseDeadlines {
-    return this.duties.leaseDeadlines(now);
+    return this.#parts.duties.leaseDeadlines(now);
   }
 
   wantDeleted(keys: readonly ByteString[]): void {
-    this.duties.keys.want(keys);
+    this.#parts.duties.keys.want(keys);
   }
 
   /** Proposes the deletion of due keys before the next check, if a request waits and nothing else is queued. */
   expireWantedKeys(): void {
-    if (!this.duties.keys.isUrgent || this.proposals.queued.length > 0) return;
-    if (!this.#readOnly.isOpen) return;
+    if (!this.#parts.duties.keys.isUrgent || this.#parts.proposals.queued.length > 0) return;
+    if (!this.#parts.readOnly.isOpen) return;
     const { raft, applier } = this.#dependencies;
-    for (const command of this.duties.keys.poll(applier.store, raft.lastIndex, this.#expiryTimeMs))
-      this.proposals.addOwnCommand(command);
+    for (const command of this.#parts.duties.keys.poll(
+      applier.store,
+      raft.lastIndex,
+      this.#expiryTimeMs,
+    ))
+      this.#parts.proposals.addOwnCommand(command);
   }
 
   /** Returns the leader's half of a parallel read, or undefined until this leader has committed in its term. */
@@ -380,7 +404,7 @@ export class Leader implements LeaderForReads {
     const { config, raft, applier, clock } = this.#dependencies;
     const { readIndex: index, term, membership } = raft;
     if (index === null) return undefined;
-    this.#hasGivenEvidence = true;
+    this.#parts.outbox.push({ type: 'parallel-read' });
     const { origin } = applier.store.epochs;
     const voters = [...membership.voters];
     return { node: config.nodeId, origin, term, index, voters, timeMs: clock.readTimeMs };
@@ -392,23 +416,16 @@ export class Leader implements LeaderForReads {
     return isInDoubt ? 0 : timeMs;
   }
 
-  /** Returns the next event for Raft that a request has caused, or null. */
-  takeRequested(): RaftEvent | null {
-    if (!this.#hasGivenEvidence) return this.transfers.takeAttempt();
-    this.#hasGivenEvidence = false;
-    return { type: 'parallel-read' };
-  }
-
   /**
    * Answers each request that this leader holds. The node must then drop this object. A write that is not in the log
    * was certainly not done. A write in the log has an unknown outcome, because the next leader may still commit it.
    */
   end(reason: EndReason): void {
     const { config, replies, storage, passwordJobs } = this.#dependencies;
-    const { proposals } = this;
+    const { proposals } = this.#parts;
     const waiting = [
-      ...this.writes.throttle.listRequests(),
-      ...this.#memberChanges.listRequests(),
+      ...this.#parts.writes.throttle.listRequests(),
+      ...this.#parts.memberChanges.listRequests(),
       ...passwordJobs.abandon(),
     ];
 
@@ -425,15 +442,22 @@ export class Leader implements LeaderForReads {
     storage.keepSnapshots([]);
   }
 
-  /** Returns the requests that are dropped if their connection closes. */
-  listWaiting(): WriteSource[] {
-    const changes = this.#memberChanges.listRequests();
-    return [...this.writes.throttle.listRequests(), ...changes, ...this.passwords.listWaiting()];
+  /** Returns the requests that this leader holds. A proposal continues without its request if the connection closes. */
+  listRequests(): WriteSource[] {
+    const { writes, memberChanges, passwords, proposals } = this.#parts;
+    const { open } = this.#dependencies.replies;
+    return [
+      ...writes.throttle.listRequests(),
+      ...memberChanges.listRequests(),
+      ...passwords.listWaiting(),
+      ...proposals.listRequests().filter(({ connection, id }) => open.has(connection, id)),
+    ];
   }
 
   checkInvariants(now: number): void {
-    const { writes, passwords, duties, catchUp, deadline } = this;
-    this.proposals.checkInvariants(this.#dependencies.applier.store.appliedIndex);
+    const { writes, passwords, duties, catchUp, proposals, outbox } = this.#parts;
+    check('Raft gets each event that a request causes', outbox.length === 0);
+    proposals.checkInvariants(this.#dependencies.applier.store.appliedIndex);
     passwords.checkInvariants(now);
     writes.checkInvariants(now);
     duties.checkInvariants(this.#createView());
@@ -443,16 +467,21 @@ export class Leader implements LeaderForReads {
       writes.throttle.rates.follower < Infinity,
       catchUp.writeRateMax < Infinity,
     );
-    for (const part of [writes, passwords, duties, this.proposals])
-      check('a leader wakes for the deadlines of its parts', deadline <= part.deadline);
+    for (const part of [writes, passwords, duties, proposals])
+      check('a leader wakes for the deadlines of its parts', this.deadline <= part.deadline);
+  }
+
+  /** Call it if the node plans no immediate further event. */
+  checkNoneIsReady(context: RequestContext): void {
+    this.#parts.writes.checkNoneIsReady(context);
   }
 
   checkAtRest(): void {
     const { raft, applier } = this.#dependencies;
-    this.writes.throttle.checkAtRest();
-    this.duties.checkAtRest(applier.store);
-    this.catchUp.checkAtRest();
-    this.#memberRecords.checkAtRest(raft.membership, applier.store);
+    this.#parts.writes.throttle.checkAtRest();
+    this.#parts.duties.checkAtRest(applier.store);
+    this.#parts.catchUp.checkAtRest();
+    this.#parts.memberRecords.checkAtRest(raft.membership, applier.store);
   }
 }
 

@@ -120,7 +120,7 @@ test('a lease does not report the time of an earlier one with its id', () => {
 
 test('a revoke frees the timer, but its retry leaves that of a new lease with the same id', () => {
   const leader = new LoneLeader();
-  const { leases } = leader.leader.duties;
+  const { leases } = leader.parts.duties;
   const grant = encodeRequest('LeaseGrant', { ID: 7, TTL: 60 });
   const revoke = {
     ...encodeRequest('LeaseRevoke', { ID: 7 }),

@@ -49,6 +49,7 @@ interface ChangeDependencies {
   readonly proposals: Proposals;
   readonly cluster: Pick<ClusterContext, 'list' | 'describe'>;
   readonly transfers: Transfers;
+  readonly outbox: RaftEvent[];
 }
 
 /** The code for a change that does not fit the membership. */
@@ -99,12 +100,8 @@ export class MemberChanges {
     return Array.from(this.#waiting, ({ source }) => source);
   }
 
-  /**
-   * Answers or proposes the changes whose turn has come. Returns a change of Raft's membership, which Raft must get as
-   * its next event, or null. `hasAppliedOwnTerm`: the entries of earlier terms are applied.
-   */
-  advance(hasAppliedOwnTerm: boolean, now: number): RaftEvent | null {
-    let event: RaftEvent | null = null;
+  /** Answers or proposes the changes whose turn has come. `hasAppliedOwnTerm`: the entries of earlier terms are applied. */
+  advance(hasAppliedOwnTerm: boolean, now: number): void {
     for (const waiting of this.#waiting) {
       if (now >= waiting.expiresAt) {
         const message = 'an earlier change took too long; try again.';
@@ -114,19 +111,18 @@ export class MemberChanges {
       } else if (!this.#answerRepeat(waiting)) {
         const decision = this.#tryDecide(waiting, now);
         if (decision === null) break;
-        event = this.#propose(waiting, decision);
+        this.#propose(waiting, decision);
       }
       this.#waiting.delete(waiting);
     }
-    return event;
   }
 
   /**
-   * Returns the promotion of a learner that an operator added as a future voter, and that has caught up and answers. A
+   * Promotes a learner that an operator added as a future voter, and that has caught up and answers. A
    * promotion can enlarge the majority, but such a node acknowledges entries at once, so writes continue.
    */
-  findPromotion(now: number): RaftEvent | null {
-    const { raft, applier, config } = this.#dependencies;
+  checkPromotion(now: number): void {
+    const { raft, applier, config, outbox } = this.#dependencies;
     const contactCutoff = now - PROMOTION_HEARTBEATS * config.heartbeatMs;
     const node = raft.membership.learners.find(
       (node) =>
@@ -134,9 +130,8 @@ export class MemberChanges {
         raft.progress().some((peer) => peer.node === node && peer.lastContactAt >= contactCutoff) &&
         raft.changeBlockedReason({ type: 'promote', node }) === null,
     );
-    return node === undefined
-      ? null
-      : { type: 'change-membership', change: { type: 'promote', node } };
+    if (node !== undefined)
+      outbox.push({ type: 'change-membership', change: { type: 'promote', node } });
   }
 
   /** The last decision must be applied, because that decision may be about another copy of the same request. */
@@ -193,11 +188,8 @@ export class MemberChanges {
     });
   }
 
-  #propose(
-    { source, write, address }: WaitingChange,
-    decision: MemberChange | Refused,
-  ): RaftEvent | null {
-    const { raft, proposals } = this.#dependencies;
+  #propose({ source, write, address }: WaitingChange, decision: MemberChange | Refused): void {
+    const { raft, proposals, outbox } = this.#dependencies;
     const operation =
       decision.kind === 'refused'
         ? { ...write.operation, refusal: { code: decision.code, message: decision.message } }
@@ -206,10 +198,10 @@ export class MemberChanges {
     const change = toRaftChange(operation);
     if (change === null) {
       proposals.add(command, source, address);
-      return null;
+      return;
     }
     const text = proposals.addAt(raft.lastIndex + 1, command, source, address);
-    return text === null ? null : { type: 'change-membership', change, text };
+    if (text !== null) outbox.push({ type: 'change-membership', change, text });
   }
 
   /** Returns the change with its final id and address, or why it is refused. */

@@ -12,7 +12,8 @@ import { RequestHandler, type NodeContext } from '#services/node/requests/reques
 import { WHOLE_HISTORY } from '#services/node/testing/leader.js';
 import { digest } from '#services/node/process/digest.js';
 import type { Leader } from './leader.js';
-import { createLeader } from './testing/leader.js';
+import type { LeaderParts } from './parts.js';
+import { createLeader, type OpenLeader } from './testing/leader.js';
 import type { LeaderConfig } from '#services/replica/leader-config.js';
 import { replicaConfig } from '#services/replica/testing/config.js';
 
@@ -38,7 +39,8 @@ class Node {
   readonly handler: RequestHandler;
   context: NodeContext;
   leader: Leader;
-  readonly #elect: () => Leader;
+  parts: LeaderParts;
+  readonly #elect: () => OpenLeader;
   now = 0;
   #tokens = 0;
 
@@ -74,7 +76,7 @@ class Node {
     this.handler = new RequestHandler(config, ports, counters);
     const { replies, passwordJobs } = this.handler;
     this.#elect = () => createLeader({ config, ports, counters, replies, passwordJobs }, store);
-    this.leader = this.#elect();
+    ({ leader: this.leader, parts: this.parts } = this.#elect());
     this.context = {
       role,
       leader: nodeId(2),
@@ -95,7 +97,7 @@ class Node {
   }
 
   winAgain(): void {
-    this.leader = this.#elect();
+    ({ leader: this.leader, parts: this.parts } = this.#elect());
     this.context = { ...this.context, leadership: this.leader };
   }
 
@@ -124,7 +126,7 @@ class Node {
   }
 
   commit(): void {
-    const { proposals } = this.leader;
+    const { proposals } = this.parts;
     const bodies = proposals.queued;
     proposals.onAppended(this.store.appliedIndex + 1);
     for (const body of bodies) {
@@ -216,7 +218,7 @@ test('a wrong password, an unknown user and one without a password get the same 
   const [first] = node.replies;
   expect(first?.code).toBe('login-failed');
   expect(node.replies).toEqual([first, first, first]);
-  expect(node.leader.proposals.queued).toEqual([]);
+  expect(node.parts.proposals.queued).toEqual([]);
 });
 
 test.each<[string, Partial<AuthChange>[], string]>([
@@ -264,18 +266,18 @@ test('a client can neither write a login, nor store a hash that is invalid or to
   }
   write({ password: 'ü'.repeat(37) });
   expect(node.codes).toEqual([...Array<string>(6).fill('invalid'), 'password-too-long']);
-  expect([node.jobs, node.leader.proposals.queued]).toEqual([[], []]);
+  expect([node.jobs, node.parts.proposals.queued]).toEqual([[], []]);
 });
 
 test('each waiting login gets one answer when its time is over, or the leadership ends', () => {
   const node = new Node();
   for (const timeoutMs of [9_000, 100, 9_000])
     node.ask(RequestKind.login, login('ada'), undefined, { timeoutMs });
-  node.leader.passwords.tick(node.store.auth, node.leader.passwords.deadline);
+  node.parts.passwords.tick(node.store.auth, node.parts.passwords.deadline);
   node.stepDown();
   node.finish(verifierOf('ada'));
   expect(node.codes).toEqual(['timeout', 'not-leader', 'not-leader']);
-  expect([node.jobs, node.leader.proposals.queued]).toEqual([[], []]);
+  expect([node.jobs, node.parts.proposals.queued]).toEqual([[], []]);
 });
 
 test('a check that outlasts its term keeps its thread, is audited, and pauses the next guess', () => {
@@ -289,7 +291,7 @@ test('a check that outlasts its term keeps its thread, is audited, and pauses th
   node.finish(null);
   expect(node.audit).toMatchObject([{ act: 'login', refusal: 'login-failed' }]);
   expect([node.codes, node.jobs]).toEqual([['not-leader'], []]);
-  const { passwords } = node.leader;
+  const { passwords } = node.parts;
   expect(passwords.deadline).toBe(50);
   passwords.tick(node.store.auth, passwords.deadline);
   node.finish(verifierOf('ada'));
@@ -301,7 +303,7 @@ test('a deletion is audited if its leader does not learn the outcome', () => {
   const node = new Node();
   const token = node.logIn('root');
   node.ask(RequestKind.write, encodeRequest('DeleteRange', { key: 'a' }), token);
-  node.leader.proposals.onAppended(99);
+  node.parts.proposals.onAppended(99);
   node.stepDown();
   expect(node.audit.pop()).toMatchObject({
     act: 'delete',
@@ -326,7 +328,7 @@ test('a login that is used only at a follower lives until the timeout after its 
     if (now <= lastUse) follower.ask(RequestKind.staleRead, read, used);
     for (const report of follower.forwarded.splice(0))
       leader.handler.handle(-3, report, context, now);
-    for (const command of leader.leader.duties.logins.poll(store, now)) {
+    for (const command of leader.parts.duties.logins.poll(store, now)) {
       store.apply(store.appliedIndex + 1, encodeCommand(command));
     }
     for (const token of [used, idle]) {
@@ -377,7 +379,7 @@ describe('logins that wait for their check', () => {
   test('continue by a timer after a wrong password', () => {
     const node = twoLogins();
     node.finish(null);
-    const { passwords } = node.leader;
+    const { passwords } = node.parts;
     expect(node.jobs).toEqual([]);
     passwords.tick(node.store.auth, passwords.deadline);
     expect([node.jobs.length, passwords.deadline]).toEqual([1, Infinity]);

@@ -40,7 +40,7 @@ interface PasswordDependencies {
 type NewPassword = Extract<AnyOperation, { kind: 'new-password' }>;
 
 /** A write whose hash is ready. */
-interface HashedWrite {
+export interface HashedWrite {
   readonly connection: ConnectionId;
   readonly request: Request;
 }

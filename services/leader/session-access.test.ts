@@ -184,7 +184,7 @@ test('an idle leader does not refuse the retry of a very long write that is not 
   const replies = node.askAll(write, { ...attempt, caller: { token: 'ended' } });
 
   for (let now = 0; node.leader.unfinished > 0; now += PAUSE_MS) {
-    node.leader.proposals.tick(now);
+    node.parts.proposals.tick(now);
     replies.push(...node.settle(), ...node.pass(1));
   }
   expect(node.store.revision).toBe(revision + 1);
@@ -261,7 +261,7 @@ test('a session with a predictable id ends when authentication is enabled', () =
 test('only the writes of its owner keep a session alive', () => {
   const leader = leaderWithUsers();
   const session = leader.open(ADA);
-  const { sessions } = leader.leader.duties;
+  const { sessions } = leader.parts.duties;
   sessions.poll(leader.store, 0);
   leader.ask(write, { ...put(session, 1, 'a'), ...EVE });
   expect(sessions.leftMs(session, 0)).toBe(60_000);

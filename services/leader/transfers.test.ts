@@ -1,6 +1,9 @@
-import { nodeId, type NodeId, type Raft } from '#core/raft/index.js';
+import { nodeId, type NodeId, type Raft, type RaftEvent } from '#core/raft/index.js';
 import type { ReplicaConfig } from '#services/replica/replica-config.js';
 import { Transfers } from './transfers.js';
+
+const outbox: RaftEvent[] = [];
+beforeEach(() => void outbox.splice(0));
 
 test.each([
   ['one voter', nodeId(2), [0, 2_000, 4_000]],
@@ -10,13 +13,14 @@ test.each([
   const transfers = new Transfers({
     config: { name: 'ada' } as ReplicaConfig,
     raft: raft as unknown as Raft,
+    outbox,
   });
   const attempts: number[] = [];
   for (let now = 0; now < 5_000; now += 100) {
     // Raft aborts an attempt after a second.
     if (attempts.includes(now - 1_000)) raft.transferTarget = null;
     transfers.transferTo(to, now, () => void attempts.push(now));
-    if (transfers.takeAttempt() !== null) raft.transferTarget = nodeId(2);
+    if (outbox.shift() !== undefined) raft.transferTarget = nodeId(2);
   }
   expect(attempts).toEqual(expected);
 });
@@ -33,6 +37,7 @@ test.each([
     const transfers = new Transfers({
       config: { name: 'ada', heartbeatMs: 100 } as ReplicaConfig,
       raft: raft as unknown as Raft,
+      outbox,
     });
 
     let result: ReturnType<Transfers['transferTo']> = null;
@@ -44,10 +49,7 @@ test.each([
 
 test('requests of one event start one attempt, also for different targets', () => {
   const raft = { transferTarget: null, readyVoters: () => [2, 3] } as unknown as Raft;
-  const transfers = new Transfers({ config: { name: 'ada' } as ReplicaConfig, raft });
+  const transfers = new Transfers({ config: { name: 'ada' } as ReplicaConfig, raft, outbox });
   for (const to of [2, 3, 2]) expect(transfers.transferTo(nodeId(to), 0)).toBeNull();
-  expect([transfers.takeAttempt(), transfers.takeAttempt()]).toEqual([
-    { type: 'transfer', to: 2 },
-    null,
-  ]);
+  expect(outbox).toEqual([{ type: 'transfer', to: 2 }]);
 });

@@ -41,14 +41,13 @@ interface Transfer {
 interface TransferDependencies {
   readonly config: ReplicaConfig;
   readonly raft: RaftView;
+  readonly outbox: RaftEvent[];
 }
 
 export class Transfers {
   readonly #dependencies: TransferDependencies;
   readonly #transfers = new Map<Target, Transfer>();
   #retryAt = -Infinity;
-  /** The attempt that has begun in this event, until Raft gets it. */
-  #attempt: RaftEvent | null = null;
 
   constructor(dependencies: TransferDependencies) {
     this.#dependencies = dependencies;
@@ -93,18 +92,11 @@ export class Transfers {
     if (phase === 'due') {
       transfer.attempts += 1;
       onAttempt?.();
-      this.#attempt = { type: 'transfer', to };
+      this.#dependencies.outbox.push({ type: 'transfer', to });
     }
     transfer.expiresAt = now + IDLE_TIMEOUT_MS;
     this.#retryAt = now + PAUSE_MS;
     return null;
-  }
-
-  /** Returns the event with which Raft begins a new attempt, or null. */
-  takeAttempt(): RaftEvent | null {
-    const attempt = this.#attempt;
-    this.#attempt = null;
-    return attempt;
   }
 
   #findOrCreate(to: Target, now: number): Transfer {
@@ -117,8 +109,9 @@ export class Transfers {
 
   /** Raft runs one attempt at a time, so `running` may also mean an attempt for another target. */
   #phaseOf({ attempts, createdAt }: Transfer, to: Target, now: number): Phase {
-    const { config, raft } = this.#dependencies;
-    if (raft.transferTarget !== null || this.#attempt !== null) return 'running';
+    const { config, raft, outbox } = this.#dependencies;
+    if (raft.transferTarget !== null || outbox.some(({ type }) => type === 'transfer'))
+      return 'running';
     const attemptsMax = to === null ? ANY_VOTER_ATTEMPTS_MAX : 1;
     if (attempts === attemptsMax) return 'failed';
     // An unready successor would stop the writes, and then hand the leadership back.

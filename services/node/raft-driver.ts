@@ -41,6 +41,8 @@ export interface DriverDependencies {
   readonly catchUpEvents: CatchUpEvents;
 }
 
+const isAppend = (effect: Effect): effect is EffectOf<'append-log'> => effect.type === 'append-log';
+
 export class RaftDriver {
   readonly #dependencies: DriverDependencies;
   #leader: Leader | null = null;
@@ -56,27 +58,18 @@ export class RaftDriver {
 
   step(event: RaftEvent, now: number): void {
     const effects = this.#dependencies.raft.step(event, now);
+    const first = event.type === 'propose' ? effects.find(isAppend)?.entries[0] : undefined;
+    if (first !== undefined) this.#leader?.onAppended(first.index, now);
     // The leader has already promised the next index to the client of such a change.
     const isPromised = event.type === 'change-membership' && event.text !== undefined;
-    if (isPromised && !effects.some(({ type }) => type === 'append-log'))
+    if (isPromised && !effects.some(isAppend))
       throw new Error('Raft has refused a change that it had allowed');
     this.#executeAll(effects, now);
   }
 
-  /** Passes the leader's queued proposals to Raft as one batch. */
-  propose(now: number): void {
-    const leader = this.#leader;
-    if (leader === null || leader.proposals.queued.length === 0) return;
-    const bodies = leader.prepareBatch();
-    const effects = this.#dependencies.raft.step({ type: 'propose', bodies }, now);
-    const firstAppended = effects.find((effect) => effect.type === 'append-log')?.entries[0];
-    if (firstAppended !== undefined) leader.onAppended(firstAppended.index, now);
-    this.#executeAll(effects, now);
-  }
-
-  /** Passes on the events that requests have caused at the leader. */
+  /** Passes on all that the leader wants from Raft. */
   drain(now: number): void {
-    for (let event; (event = this.#leader?.takeRequested());) this.step(event, now);
+    for (let event; (event = this.#leader?.takeEvent());) this.step(event, now);
   }
 
   /** Sends a chunk of a snapshot that the storage has read for a follower. */
@@ -238,7 +231,6 @@ export class RaftDriver {
       this.#leader !== null,
       raft.role === 'leader',
     );
-    check('Raft gets each event that a request causes', !this.#leader?.takeRequested());
 
     const rule = "the storage's log ends with the last entry of Raft";
     checkEqual<number>(rule, storage.lastEntry.index, raft.lastIndex);

@@ -97,5 +97,5 @@ function checkSleep(modules: Modules, context: NodeContext, until: number): void
     !applier.hasEntries || applier.entriesAllowed === 0,
   );
   requests.reads.checkNoneIsReady(context.store);
-  context.leadership?.writes.checkNoneIsReady(context);
+  context.leadership?.checkNoneIsReady(context);
 }

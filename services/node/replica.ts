@@ -146,7 +146,7 @@ export class Replica {
     const snapshots = (this.#snapshots = new Snapshots({
       ...basics,
       stateCheck,
-      keptAfter: (snapshot, now) => this.#leader?.catchUp.keepAfter(snapshot, now) ?? Infinity,
+      keptAfter: (snapshot, now) => this.#leader?.keepAfter(snapshot, now) ?? Infinity,
     }));
     const membership = initialMembership(recovered);
     const applier = (this.#applier = new Applier(
@@ -161,8 +161,7 @@ export class Replica {
     const cluster = (this.cluster = createClusterContext(
       this,
       members,
-      (request, onBegin) =>
-        this.#leader?.transfers.handleRequest(request, this.#now, onBegin) ?? null,
+      (request, onBegin) => this.#leader?.transfer(request, this.#now, onBegin) ?? null,
     ));
     const completeness = new Completeness(config.nodeId, storeId, raft, applier);
     completeness.onAppended(entries);
@@ -223,7 +222,8 @@ export class Replica {
 
     if (this.#health.failure === null) {
       this.#seekOrOfferLeadership();
-      this.#driver.propose(now);
+      this.#leader?.closeBatch();
+      this.#driver.drain(now);
       this.#snapshotInstall.advance(now);
       const hasApplied = this.#applyCommitted();
       this.#acknowledgeDelayed();
@@ -539,7 +539,8 @@ export class Replica {
   #tick(): void {
     if (this.#now >= this.raft.deadline()) this.#step({ type: 'tick' });
     this.#requests.tick(this.#requestContext(), this.#now);
-    for (const event of this.#leader?.tick(this.#now) ?? []) this.#step(event);
+    this.#leader?.tick(this.#now);
+    this.#driver.drain(this.#now);
 
     const { greeted } = this.#members;
     const identity = this.#firstLeadership?.poll(this.raft, this.#health.isReady, greeted);
@@ -647,8 +648,9 @@ export class Replica {
 
   /** Continues the changes of members, and the writes in the throttle. */
   #continueWrites(): void {
-    this.#step(this.#leader?.advance(this.hasAppliedOwnTerm, this.#now));
-    if ((this.#leader?.writes.throttle.size ?? 0) > 0)
+    this.#leader?.advance(this.hasAppliedOwnTerm, this.#now);
+    this.#driver.drain(this.#now);
+    if (this.#leader?.hasPostponed === true)
       this.#requests.resumePostponed(this.#requestContext(), this.#now);
   }
 
@@ -694,7 +696,7 @@ export class Replica {
   get #canApplyOrPropose(): boolean {
     const canApply =
       this.raft.commitIndex > this.store.appliedIndex && this.#applier.entriesAllowed > 0;
-    return canApply || (this.#leader?.proposals.queued.length ?? 0) > 0;
+    return canApply || this.#leader?.hasBatch === true;
   }
 
   /** At each check of the health: compares the snapshots with those of the others, and frees the log behind them. */

@@ -140,10 +140,10 @@ export class Applier {
     let workBudget = unitsPerSlice(config);
     for (const entry of entries) {
       const workBefore = store.workDone;
-      const proposal = leader?.proposals.get(entry.index);
+      const proposed = leader?.commandAt(entry.index) ?? null;
       let result: Applied | null;
       try {
-        result = this.apply(entry, proposal?.command ?? null);
+        result = this.apply(entry, proposed);
       } catch (error) {
         if (!(error instanceof CommandMalformed)) throw error;
         return unreadableEntryFailure(config.name, entry, error);
@@ -151,7 +151,7 @@ export class Applier {
       // A large entry takes several events. The applied index advances only when the whole entry is applied.
       if (store.appliedIndex === entry.index) {
         entryEvents.onApplied(entry.index, result, store.isDuplicate);
-        if (proposal !== undefined) leader?.onApplied(entry.index, result, store.isDuplicate);
+        if (proposed !== null) leader?.onApplied(entry.index, result, store.isDuplicate);
         // Frees the entry's text. If a follower still needs the entry, Raft reads it from the storage.
         if (entry.body.kind === 'command') raft.releaseEntry(entry.index, storage.sourceOf(entry));
       }

@@ -51,7 +51,7 @@ export class LoginUses {
     const id = this.#loginIdCache.get(token) ?? this.#findLoginId(token, store);
     if (id === undefined) return;
     if (leadership !== null) {
-      leadership.duties.logins.renew(id, this.#times.lifetimeMs, now);
+      leadership.renewLogin(id, this.#times.lifetimeMs, now);
     } else if (leader !== null) {
       const request = emptyRequest(LOGIN_REPORT_ID, RequestKind.keepAlive);
       request.caller = { token };

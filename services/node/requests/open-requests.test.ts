@@ -177,7 +177,7 @@ test('a login that waits can be cancelled', () => {
   leader.addUsers();
   for (const id of [98, 99]) send({ ...LOGIN, id });
   for (const id of [98, 99]) send({ kind: RequestKind.cancel, id });
-  const { passwords } = leader.leader;
+  const { passwords } = leader.parts;
   passwords.tick(leader.store.auth, passwords.deadline);
   expect([errorsOf(leader.settle()), held()]).toEqual([['cancelled', 'cancelled'], 0]);
 });

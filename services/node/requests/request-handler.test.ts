@@ -13,6 +13,7 @@ import {
 import { WatchResponse } from '#proto/generated/messages.js';
 import { encodeRequest } from '#library/session/encoded-request.js';
 import type { Leader } from '#services/leader/leader.js';
+import type { LeaderParts } from '#services/leader/parts.js';
 import { createLeader } from '#services/leader/testing/leader.js';
 import type { LeaderConfig } from '#services/replica/leader-config.js';
 import { digest } from '../process/digest.js';
@@ -44,6 +45,7 @@ class Bench {
   readonly counters = new ReplicaCounters();
   readonly handler: RequestHandler;
   readonly leader: Leader;
+  readonly parts: LeaderParts;
   private context: NodeContext = {
     role: 'follower',
     leader: nodeId(2),
@@ -88,7 +90,10 @@ class Bench {
     const { store, role } = this.context;
     this.handler = new RequestHandler(config, ports, counters);
     const { replies, passwordJobs } = this.handler;
-    this.leader = createLeader({ config, ports, counters, replies, passwordJobs }, store);
+    ({ leader: this.leader, parts: this.parts } = createLeader(
+      { config, ports, counters, replies, passwordJobs },
+      store,
+    ));
     if (role === 'leader') this.context = { ...this.context, leadership: this.leader };
   }
 
@@ -193,7 +198,7 @@ test('in a cluster with users, nobody can guess the id of a session', () => {
   bench.secret = 5;
   const caller = { certificate: 'root' };
   bench.ask(RequestKind.openSession, 1, { caller });
-  const [opening] = bench.leader.proposals.queued;
+  const [opening] = bench.parts.proposals.queued;
   const text = `"open-session":{"session":${2 ** 52 + 5},"owner":"user:root"}`;
   expect(opening).toEqual({ kind: 'command', text });
   // Session 1 is older than the users.
@@ -217,7 +222,7 @@ describe('what clients make a node hold is bounded, and one more is told which b
     const bench = new Bench({ sessionsMax: 3 }, { ...leads, store });
     for (const id of [1, 2, 3]) bench.ask(RequestKind.openSession, id, {}, true);
     bench.settle(0);
-    expect(bench.leader.proposals.queued).toHaveLength(2);
+    expect(bench.parts.proposals.queued).toHaveLength(2);
     expect(bench.replies).toMatchObject([{ id: 3, outcome: Outcome.notDone }]);
     expect(bench.replies[0]?.message).toContain('has 3 sessions open');
   });
@@ -354,7 +359,7 @@ describe('leases', () => {
     const bench = leader(new Store());
     const message = messageOf('LeaseGrant', { TTL: 1 });
     bench.ask(RequestKind.write, 1, message);
-    expect(bench.leader.proposals.queued).toEqual([{ kind: 'command', text: '"grant":{"ttl":2}' }]);
+    expect(bench.parts.proposals.queued).toEqual([{ kind: 'command', text: '"grant":{"ttl":2}' }]);
   });
 
   test('a request of the wrong kind is refused', () => {
@@ -376,7 +381,7 @@ describe('a new leader that does not know yet who is logged in', () => {
     const bench = new Bench({}, { role: 'leader', hasAppliedOwnTerm: false, unapplied: 1 });
     for (const id of [1, 2]) bench.ask(RequestKind.write, id, { ...message, caller });
     bench.settle(0);
-    expect([bench.replies, bench.leader.proposals.queued, bench.leader.unfinished]).toEqual([
+    expect([bench.replies, bench.parts.proposals.queued, bench.leader.unfinished]).toEqual([
       [],
       [],
       2,
@@ -387,7 +392,7 @@ describe('a new leader that does not know yet who is logged in', () => {
   test('proposes the writes of users when it has caught up, in their order', () => {
     const bench = newLeader();
     bench.catchUp();
-    expect(bench.leader.proposals.takeQueued()).toMatchObject([{ id: 1 }, { id: 2 }]);
+    expect(bench.parts.proposals.takeQueued()).toMatchObject([{ id: 1 }, { id: 2 }]);
     expect([bench.replies, bench.leader.unfinished]).toEqual([[], 0]);
   });
 
@@ -400,7 +405,7 @@ describe('a new leader that does not know yet who is logged in', () => {
 
   test('refuses none of many, and resumes them over several events', () => {
     const bench = newLeader();
-    const { writes, proposals } = bench.leader;
+    const { writes, proposals } = bench.parts;
     for (let id = 3; id <= 5_000; id += 1) bench.ask(RequestKind.write, id, { ...message, caller });
     bench.catchUp();
     expect(proposals.queued.length).toBeLessThanOrEqual(1_000);
@@ -422,8 +427,8 @@ test('what the leader applies is what its entry says, whatever numbers a client 
       }
     }
   }
-  const bodies = bench.leader.proposals.queued;
-  const sources = bench.leader.proposals.takeQueued();
+  const bodies = bench.parts.proposals.queued;
+  const sources = bench.parts.proposals.takeQueued();
   expect(bodies).toHaveLength(id - 6);
   for (const [at, body] of bodies.entries()) {
     if (body.kind !== 'command') throw new Error(`a ${body.kind} was proposed`);
@@ -442,9 +447,9 @@ test('what the leader applies is what its entry says, whatever numbers a client 
 test('a command whose text does not read back is refused, reported and counted, and enters no log', () => {
   const bench = new Bench({}, { role: 'leader', leader: nodeId(1) });
   bench.ask(RequestKind.closeSession, 1, { session: 2 ** 53 });
-  bench.leader.proposals.addOwnCommand({ kind: 'expire-login', login: -1 });
+  bench.parts.proposals.addOwnCommand({ kind: 'expire-login', login: -1 });
   bench.settle(0);
-  expect(bench.leader.proposals.queued).toEqual([]);
+  expect(bench.parts.proposals.queued).toEqual([]);
   expect(bench.replies).toMatchObject([{ id: 1, outcome: Outcome.refused, code: 'invalid' }]);
   expect(bench.reports.map(({ type }) => type)).toEqual(['command-refused', 'command-refused']);
   expect(bench.counters.unreadableCommands).toBe(2);

@@ -131,7 +131,7 @@ export class RequestHandler {
 
   /** Handles the requests that have waited in the leader's throttle, and whose turn has come. */
   resumePostponed(context: NodeContext, now: number): void {
-    context.leadership?.writes.resume(context, now, ({ source, request }) =>
+    context.leadership?.resume(context, now, ({ source, request }) =>
       this.handle(source.connection, request, context, now),
     );
   }
@@ -139,7 +139,7 @@ export class RequestHandler {
   /** Continues the login or the write that waited for its password to be verified or hashed. */
   onPasswordResult(result: PasswordResult, context: NodeContext, now: number): void {
     const job = this.passwordJobs.finish(result, now);
-    const write = context.leadership?.passwords.onResult(job, result, context.store.auth, now);
+    const write = context.leadership?.onPasswordResult(job, result, now);
     if (write) this.handle(write.connection, write.request, context, now);
   }
 
@@ -302,10 +302,10 @@ export class RequestHandler {
   #listRequests(leader: Leader | null): Requester[] {
     const { reads, passwordJobs, forwarding, replies } = this;
     // These continue after their connection has closed.
-    const running = [...(leader?.proposals.listRequests() ?? []), ...passwordJobs.listRunning()];
+    const running = passwordJobs.listRunning();
     return [
       ...reads.listRequests(),
-      ...(leader?.listWaiting() ?? []),
+      ...(leader?.listRequests() ?? []),
       ...running.filter(({ connection, id }) => replies.open.has(connection, id)),
       ...forwarding.listRequests(),
     ];

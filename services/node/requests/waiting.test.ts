@@ -148,7 +148,7 @@ test('waiting writes continue in order, before newer ones', () => {
   node.assume({ isDiskBehind: false });
   send(PUT, { id: 3 });
   expect(shown([...node.pass(0), ...node.settle()])).toEqual(['1 ok', '2 ok', '3 ok']);
-  expect(node.leader.proposals.bytes).toBe(0);
+  expect(node.parts.proposals.bytes).toBe(0);
 });
 
 test.each([RequestKind.read, RequestKind.leaderRead, RequestKind.watch])(
@@ -164,7 +164,7 @@ test.each([
   ['a write', { ...PUT, sequence: 1 }],
   ['a keep-alive', { kind: RequestKind.keepAlive }],
 ])('%s gives its session a new lifetime', (_, request) => {
-  const { sessions } = node.leader.duties;
+  const { sessions } = node.parts.duties;
   const session = node.open();
   sessions.poll(node.store, 0);
   node.pass(30_000);

@@ -73,7 +73,7 @@ export class Monitor {
     const { storage, driver } = this.#dependencies;
     const { store, memory } = this.#dependencies.applier;
     const snapshots = memory.excessBytes(store);
-    const log = storage.cachedLogBytes + (driver.leader?.proposals.bytes ?? 0);
+    const log = storage.cachedLogBytes + (driver.leader?.load.proposedBytes ?? 0);
     return { data: store.memory + store.history.overheadBytes - snapshots, snapshots, log };
   }
 
@@ -81,12 +81,12 @@ export class Monitor {
   get throttle(): Pick<WriteThrottle, 'size' | 'rates'> {
     const { store, memory } = this.#dependencies.applier;
     const rates = { snapshot: memory.writeRate(store), follower: Infinity };
-    return this.#dependencies.driver.leader?.writes.throttle ?? { size: 0, rates };
+    return this.#dependencies.driver.leader?.load.throttle ?? { size: 0, rates };
   }
 
   /** The number of commands that this node has proposed for clients, and that are in the log but not applied yet. */
   get pendingProposals(): number {
-    return this.#dependencies.driver.leader?.proposals.countInLog ?? 0;
+    return this.#dependencies.driver.leader?.load.countInLog ?? 0;
   }
 
   /** `gapMs` is the time since the last event. */
@@ -136,7 +136,7 @@ export class Monitor {
   #createView(): StatusView {
     const { config, raft, applier, health, members, stateCheck, driver } = this.#dependencies;
     const { difference } = stateCheck;
-    const isThrottling = driver.leader?.writes.throttle.isDelaying === true || raft.hasSlowTransfer;
+    const isThrottling = driver.leader?.load.throttle.isDelaying === true || raft.hasSlowTransfer;
     return { config, raft, store: applier.store, health, members, difference, isThrottling };
   }
 }

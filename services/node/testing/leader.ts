@@ -3,6 +3,7 @@ import { encodeCommand, Store, type AuthChange } from '#core/kv/index.js';
 import { nodeId } from '#core/raft/index.js';
 import { emptyRequest, RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
 import type { Leader } from '#services/leader/leader.js';
+import type { LeaderParts } from '#services/leader/parts.js';
 import { createLeader } from '#services/leader/testing/leader.js';
 import type { LeaderConfig } from '#services/replica/leader-config.js';
 import type { AuditRecord, Ports, Report } from '#services/replica/ports.js';
@@ -23,6 +24,7 @@ const LIMITS = { requestBytesMax: 999, txnOperationsMax: 9 };
 export class LoneLeader {
   readonly store = new Store();
   readonly leader: Leader;
+  readonly parts: LeaderParts;
   readonly reports: Report[] = [];
   readonly audited: AuditRecord[] = [];
   /** The texts of the committed commands. */
@@ -60,7 +62,10 @@ export class LoneLeader {
     const counters = new ReplicaCounters();
     this.handler = new RequestHandler(config, ports, counters);
     const { replies, passwordJobs } = this.handler;
-    this.leader = createLeader({ config, ports, counters, replies, passwordJobs }, this.store);
+    ({ leader: this.leader, parts: this.parts } = createLeader(
+      { config, ports, counters, replies, passwordJobs },
+      this.store,
+    ));
     this.#context = {
       role: 'leader',
       leader: nodeId(1),
@@ -143,7 +148,7 @@ export class LoneLeader {
   /** Ends the event, and then wakes only at its deadlines, as a node does. It commits and confirms nothing. */
   pass(ms: number): Reply[] {
     const { handler } = this;
-    const { writes, passwords } = this.#context.leadership ?? {};
+    const { writes, passwords } = this.#context.leadership === null ? {} : this.parts;
     const deadline = () =>
       Math.min(handler.deadline, writes?.deadline ?? Infinity, passwords?.deadline ?? Infinity);
     const end = this.#now + ms;
@@ -172,14 +177,14 @@ export class LoneLeader {
   }
 
   #checkInvariants(): void {
-    const { proposals, writes, passwords } = this.leader;
+    const { proposals, writes, passwords } = this.parts;
     this.handler.checkInvariants(this.#context, this.#now);
     proposals.checkInvariants(this.store.appliedIndex);
     for (const part of [writes, passwords]) part.checkInvariants(this.#now);
   }
 
   #commit(): void {
-    const { proposals } = this.leader;
+    const { proposals } = this.parts;
     const bodies = proposals.queued;
     proposals.onAppended(this.store.appliedIndex + 1);
     for (const body of bodies) {

@@ -21,7 +21,7 @@ export const CLOCK_EDITS: readonly Edit[] = [
   {
     name: 'an outvoted leader does not hand over',
     file: 'services/leader/leader.ts',
-    right: 'this.#handover.checkClock(now);',
+    right: 'handover.checkClock(now);',
     wrong: '',
     symptom: 'stays the leader',
     course: ONE,

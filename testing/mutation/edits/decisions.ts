@@ -90,7 +90,7 @@ export const DECISION_EDITS: readonly Edit[] = [
   {
     name: 'a request does not renew its login',
     file: 'services/node/requests/login-uses.ts',
-    right: 'leadership.duties.logins.renew(id, this.#times.lifetimeMs, now);',
+    right: 'leadership.renewLogin(id, this.#times.lifetimeMs, now);',
     wrong: '',
     symptom: 'a login expires only after',
     course: COURSES.logins,

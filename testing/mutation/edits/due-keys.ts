@@ -57,7 +57,7 @@ export const DUE_KEY_EDITS: readonly Edit[] = [
   },
   {
     name: 'a new leader overlooks the deadlines in its log',
-    file: 'services/leader/leader.ts',
+    file: 'services/leader/parts.ts',
     right: 'new KeyExpiry(findInherited(raft, store.appliedIndex, setsDeadline))',
     wrong: 'new KeyExpiry()',
     symptom: 'has expired without a deletion',

@@ -26,7 +26,7 @@ export const READ_ONLY_EDITS: readonly Edit[] = [
   {
     name: 'a read deletes a due key of a read-only cluster',
     file: 'services/leader/leader.ts',
-    right: 'if (!this.#readOnly.isOpen) return;',
+    right: 'if (!this.#parts.readOnly.isOpen) return;',
     wrong: '',
     symptom: CHANGED,
     course: EXPIRING,

@@ -1,21 +1,11 @@
 /**
  * A node as one deterministic state machine. It combines Raft, the replicated state, the storage, and the modules
  * of both roles, and does all I/O through `Ports`. The node process, the simulator and the dashboard's playground
- * all run this class. `handle` shows the steps of an event.
+ * all run this class. `handle` shows the steps of an event, of which `event-router.ts` is the first.
  */
-import { RequestKind, type Request } from '#core/envelope/frames.js';
-import { phrase } from '#core/events/phrase.js';
+import { RequestKind } from '#core/envelope/frames.js';
 import { SnapshotRestorer, type ClusterContext, type Store } from '#core/kv/index.js';
-import {
-  logIndex,
-  type LogIndex,
-  type LogPosition,
-  type Message,
-  type NodeId,
-  type RaftView,
-  type RaftEvent,
-  type SnapshotMeta,
-} from '#core/raft/index.js';
+import { logIndex, type NodeId, type RaftView, type RaftEvent } from '#core/raft/index.js';
 import {
   Storage,
   type Blank,
@@ -24,7 +14,6 @@ import {
   type LineReader,
   type Refusal,
   type Steps,
-  type StorageEvent,
   type StorageRules,
 } from '#core/storage/index.js';
 import { Acknowledgements } from '#services/follower/acknowledgements.js';
@@ -33,13 +22,7 @@ import { PROBE_ID } from '#services/follower/leader-contact.js';
 import { SnapshotInstall } from '#services/follower/snapshot-install.js';
 import { NEW_WATCH_UNITS } from '#services/follower/watches/watch-handler.js';
 import { Leader } from '#services/leader/leader.js';
-import {
-  connectionOfForwarder,
-  type PeerMessage,
-  type Ports,
-  type ReplicaEvent,
-} from '#services/replica/ports.js';
-import type { Failure } from '#services/replica/problems.js';
+import type { Ports, ReplicaEvent } from '#services/replica/ports.js';
 import {
   clientUnitsPerEvent,
   memoryOf,
@@ -52,6 +35,7 @@ import { EventWork, totalWork, type WorkDone } from './apply/event-work.js';
 import { Snapshots } from './apply/snapshots.js';
 import { NodeClock } from './clock/node-clock.js';
 import { createClusterContext } from './cluster-context.js';
+import { EventRouter } from './event-router.js';
 import { Founding } from './founding.js';
 import { Completeness } from './health/completeness.js';
 import { guardAgainstDivergence } from './health/divergence-guard.js';
@@ -68,7 +52,7 @@ import {
   type RecoveredReplica,
 } from './recovery.js';
 import { checkModules, checkModulesAtRest, type Modules } from './replica-checks.js';
-import { Backlog, type Sender } from './requests/backlog.js';
+import { Backlog } from './requests/backlog.js';
 import { RequestHandler, type NodeContext } from './requests/request-handler.js';
 import { Shutdown } from './shutdown.js';
 import { CatchUpEvents } from './status/catch-up-events.js';
@@ -80,16 +64,6 @@ export type { ReplicaConfig, ReplicaRules } from '#services/replica/replica-conf
 export { NODE_RULES, type NodeRules } from '#services/replica/rules.js';
 export type { RecoveredReplica } from './recovery.js';
 export type { PeerMessage, Ports, ReplicaEvent, Report } from '#services/replica/ports.js';
-
-/**
- * The only events that a failed node handles (see `#fail`). The node still answers stale reads, rejects other requests,
- * and can be stopped.
- */
-const HANDLED_AFTER_FAILURE: ReadonlySet<ReplicaEvent['type']> = new Set([
-  'requests',
-  'connection-closed',
-  'stop',
-]);
 
 export class Replica {
   /** The content of identity.json at the start. */
@@ -113,13 +87,11 @@ export class Replica {
   readonly #members: Members;
   readonly #snapshotInstall: SnapshotInstall;
   readonly #acknowledgements: Acknowledgements;
-  /** Decides when this node asks to become the leader. Null unless `asksToLead` is set and the node has never asked. */
-  readonly #firstLeadership: FirstLeadership | null;
   readonly #health: NodeHealth;
   readonly #stateCheck: StateCheck;
   readonly #shutdown: Shutdown;
   readonly #work: EventWork;
-  readonly #catchUpEvents: CatchUpEvents;
+  readonly #router: EventRouter;
 
   #now = 0;
   #hasMoreWork = false;
@@ -174,7 +146,7 @@ export class Replica {
     ));
     const { replies, reads, passwordJobs } = requests;
     const node = { ...basics, applier, members, health, requests, entryEvents };
-    const catchUpEvents = (this.#catchUpEvents = new CatchUpEvents(raft, ports));
+    const catchUpEvents = new CatchUpEvents(raft, ports);
     const driver = (this.#driver = new RaftDriver({
       ...node,
       raft: consensus,
@@ -184,12 +156,24 @@ export class Replica {
     }));
     this.#snapshotInstall = new SnapshotInstall({ ...node, reads }, incoming);
     this.#acknowledgements = new Acknowledgements(node);
-    const asksToLead = config.asksToLead && !identity.askedToLead;
-    this.#firstLeadership = asksToLead ? new FirstLeadership(identity) : null;
 
     this.peerPolicy = new PeerPolicy(node);
     this.#shutdown = new Shutdown({ ...node, driver, backlog: this.#backlog });
     this.monitor = new Monitor({ ...node, driver, stateCheck, catchUpEvents });
+    this.#router = new EventRouter(
+      {
+        ...this.#modules,
+        ports,
+        clock: this.clock,
+        context: () => this.#requestContext(),
+        snapshotInstall: this.#snapshotInstall,
+        peerPolicy: this.peerPolicy,
+        founding: this.founding,
+        shutdown: this.#shutdown,
+        catchUpEvents,
+      },
+      config.asksToLead && !identity.askedToLead ? new FirstLeadership(identity) : null,
+    );
 
     const applied = store.appliedIndex;
     ports.report({ type: 'recovered', last: raft.lastIndex, applied, remarks: recovered.remarks });
@@ -216,7 +200,7 @@ export class Replica {
    */
   handle(event: ReplicaEvent, now: number): void {
     this.#beginEvent(now);
-    this.#receive(event);
+    this.#router.receive(event);
     this.#drainBacklog();
     this.#work.countAs('received');
 
@@ -362,79 +346,13 @@ export class Replica {
     if (this.#now > 0) this.monitor.reportPause(now - this.#now);
     this.#now = now;
     this.clock.beginEvent(now);
+    this.#router.beginEvent(now);
     this.#work.beginEvent();
     const events = this.storage.tick(now);
     this.#work.countAs('restored');
     // All entries that this event appends are written to disk in one write.
     this.storage.cork();
-    for (const event of events) this.#onStorageEvent(event);
-  }
-
-  #receive(event: ReplicaEvent): void {
-    if (this.#health.failure === null || HANDLED_AFTER_FAILURE.has(event.type))
-      this.#dispatch(event);
-    if (event.type === 'tick') this.#backlog.onTick();
-  }
-
-  #dispatch(event: ReplicaEvent): void {
-    switch (event.type) {
-      case 'tick':
-        this.#tick();
-        return;
-      case 'disk':
-        for (const completion of event.completions) {
-          const events = this.storage.complete(completion, this.#now);
-          for (const storageEvent of events) this.#onStorageEvent(storageEvent);
-        }
-        return;
-      case 'peer':
-        if (this.peerPolicy.checkMembership(event.from) !== null) return;
-        for (const message of event.messages) this.#onPeerMessage(event.from, message);
-        return;
-      case 'requests':
-        this.#admit(event, event.requests);
-        return;
-      case 'connection-closed':
-        this.#backlog.forget(event.connection);
-        this.#requests.onConnectionClosed(event.connection, this.#leader);
-        return;
-      case 'password':
-        this.#requests.onPasswordResult(event.result, this.#requestContext(), this.#now);
-        return;
-      case 'login-used':
-        this.#requests.logins.recordUse(event.token, this.#requestContext(), this.#now);
-        return;
-      case 'peer-greeted':
-        this.#onGreeting(event);
-        return;
-      case 'peer-admission':
-        this.#health.setPeerRefusal(event.peer, event.refusal);
-        return;
-      case 'peer-broken':
-        this.#requests.forwarding.onPeerBroken(event.peer);
-        this.#stateCheck.resendTo(event.peer);
-        this.#members.onDisconnected(event.peer);
-        this.founding.onDisconnected(event.peer);
-        return;
-      case 'peer-lost':
-        this.#step({ type: 'connection-lost', peer: event.peer });
-        return;
-      case 'peer-receiving':
-        this.#step({ type: 'receiving', peer: event.peer });
-        return;
-      case 'transfer':
-      case 'change-membership':
-      case 'campaign':
-        this.#step(event);
-        return;
-      case 'stop':
-        this.#shutdown.begin(this.#now);
-    }
-  }
-
-  #admit({ connection, isProxy, address }: Sender, received: readonly Request[]): void {
-    const requests = this.#requests.admit(connection, received, this.#requestContext(), this.#now);
-    this.#backlog.add({ connection, isProxy, address, requests });
+    for (const event of events) this.#router.onStorageEvent(event);
   }
 
   #drainBacklog(): void {
@@ -454,7 +372,7 @@ export class Replica {
   }
 
   /** Passes on what a module wants from Raft, if it wants anything. */
-  #step(event: RaftEvent | null | undefined): void {
+  #step(event: RaftEvent | null): void {
     if (event) this.#driver.step(event, this.#now);
   }
 
@@ -492,141 +410,9 @@ export class Replica {
     return hasEntriesOutsideWindow && this.storage.cachedLogBytes > memoryOf(this.#config).log / 2;
   }
 
-  #onGreeting(event: ReplicaEvent & { type: 'peer-greeted' }): void {
-    const { peer, storeId, name, address, capacity } = event;
-    this.#members.onGreeting(peer, { storeId, name, address, capacity }, event.knowsReadOnly);
-    this.#leader?.onGreeting();
-    this.#catchUpEvents.onGreeting(peer);
-    this.#stateCheck.resendTo(peer);
-    this.founding.onGreeting(peer, event);
-    if (this.founding.isDue) this.#step({ type: 'all-empty' });
-  }
-
-  #onPeerMessage(from: NodeId, message: PeerMessage): void {
-    switch (message.type) {
-      case 'raft':
-        this.clock.receive(from, message.message, message.clock);
-        this.#onRaftMessage(from, message.message);
-        return;
-      case 'forward-request':
-        // The forwarding follower counts as a proxy: it has already admitted the request, and it limits the sessions of
-        // its own clients.
-        this.#admit({ connection: connectionOfForwarder(from), isProxy: true }, [
-          { ...message.request, id: message.id },
-        ]);
-        return;
-      case 'forward-reply':
-        this.#requests.forwarding.receiveReply(from, message.id, message.reply);
-        return;
-      case 'state-hashes':
-        this.#stateCheck.receiveHashes(from, message.hashes);
-        return;
-      case 'leadership-request':
-        if (this.raft.role === 'leader') this.#step({ type: 'transfer', to: from });
-    }
-  }
-
-  #onRaftMessage(from: NodeId, message: Message): void {
-    const isChunk = message.type === 'snapshot-chunk';
-    if (isChunk && !this.#snapshotInstall.admitChunk(message.snapshot, this.#now)) return;
-    if (this.#health.contact.onMessage(from, this.#now)) this.#health.checkSoon(this.#now);
-    this.#catchUpEvents.beforeMessage(from, message);
-    if (message.type === 'read-index-request' && message.dueKeys !== undefined)
-      this.#leader?.wantDeleted(message.dueKeys);
-    this.#step({ type: 'message', from, message });
-  }
-
-  #tick(): void {
-    if (this.#now >= this.raft.deadline()) this.#step({ type: 'tick' });
-    this.#requests.tick(this.#requestContext(), this.#now);
-    this.#leader?.tick(this.#now);
-    this.#driver.drain(this.#now);
-
-    const { greeted } = this.#members;
-    const identity = this.#firstLeadership?.poll(this.raft, this.#health.isReady, greeted);
-    // The node asks for the leadership only when identity.json is on disk (the event `identity-saved`).
-    if (identity) this.storage.saveIdentity(identity);
-  }
-
-  #askToLead(): void {
-    const { role, leader } = this.raft;
-    if (role === 'leader' || this.#health.isStopping) return;
-    if (leader === null) this.#step({ type: 'campaign' });
-    else this.#ports.network.send(leader, { type: 'leadership-request' });
-  }
-
-  #onStorageEvent(event: StorageEvent): void {
-    switch (event.type) {
-      case 'log-durable':
-        if (!this.#acknowledgements.delay()) this.#onLogDurable(event.last);
-        return;
-      case 'vote-durable':
-      case 'snapshot-stored':
-        this.#step(event);
-        return;
-      case 'snapshot-saved':
-        this.#step(this.#snapshots.onSaved(event.snapshot, this.#now));
-        return;
-      case 'snapshot-installed':
-        this.#onSnapshotInstalled(event.snapshot);
-        return;
-      case 'snapshot-rejected':
-        this.#onSnapshotRejected(event.index, event.reason);
-        return;
-      case 'snapshot-read':
-        this.#driver.sendChunk(event, this.#now);
-        return;
-      case 'identity-saved':
-        this.#firstLeadership?.onRequested(this.#now);
-        this.#askToLead();
-        return;
-      case 'failed':
-        this.#fail({
-          code: event.code === 'full' ? 'disk-full' : 'failed',
-          message: event.message,
-        });
-    }
-  }
-
-  #onSnapshotInstalled(snapshot: SnapshotMeta): void {
-    const { index, size: bytes } = snapshot;
-    this.#snapshotInstall.install(snapshot);
-    this.#step({ type: 'snapshot-installed', snapshot });
-    this.#ports.report({ type: 'snapshot', index, bytes, how: 'installed' });
-  }
-
-  #onSnapshotRejected(index: LogIndex, detail: string): void {
-    const failure = this.#snapshotInstall.checkRejection(index, detail);
-    if (failure !== null) {
-      this.#fail(failure);
-      return;
-    }
-    this.#step({ type: 'snapshot-rejected', index });
-    this.#ports.report({ type: 'decision', phrase: phrase('snapshot-damaged', { index, detail }) });
-  }
-
-  #onLogDurable(last: LogPosition): void {
-    this.#step({ type: 'log-durable', last });
-    this.#step(this.#snapshots.onLogDurable(this.#now));
-  }
-
-  /**
-   * Puts the node into the failed state, in which it does not propose, apply or acknowledge entries.
-   *
-   * The storage stops only if the disk itself has failed. After another failure, such as an unreadable entry, it may
-   * still write the entries of this event, a slice of a snapshot, or a note of the commit index. That is harmless,
-   * because a healthy node would write the same.
-   */
-  #fail(failure: Failure): void {
-    this.#driver.resign(failure.message, this.#now);
-    this.#health.fail(failure, this.#now);
-    this.#requests.abandonAll(failure.message);
-    this.#ports.report({ type: failure.code, message: failure.message });
-  }
-
   #seekOrOfferLeadership(): void {
     if (this.#health.isStopping) this.#step(this.#shutdown.handOver());
-    if (this.#firstLeadership?.takeRetry(this.raft, this.#now) === true) this.#askToLead();
+    this.#router.retryFirstLeadership();
   }
 
   /** Returns whether entries were waiting. An entry that cannot be read fails the node. */
@@ -636,14 +422,14 @@ export class Replica {
     const failure = this.#applier.applyCommitted(this.#leader);
     // The origin is the random id of a new cluster's data. Proxies wait for this id, so the node publishes it at once.
     if (origin !== this.store.epochs.origin) this.#health.checkSoon(this.#now);
-    if (failure !== null) this.#fail(failure);
+    if (failure !== null) this.#router.fail(failure);
     return true;
   }
 
   /** A node that has failed while it applied entries must acknowledge nothing. */
   #acknowledgeDelayed(): void {
     const durable = this.#health.failure === null ? this.#acknowledgements.takeDelayed() : null;
-    if (durable !== null) this.#onLogDurable(durable);
+    if (durable !== null) this.#router.onLogDurable(durable);
   }
 
   /** Continues the changes of members, and the writes in the throttle. */

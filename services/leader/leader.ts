@@ -69,7 +69,7 @@ export class Leader implements LeaderForReads {
     now: number,
     parts = createParts(dependencies, now),
   ) {
-    const { config, ports, raft, applier } = dependencies;
+    const { config, raft, applier } = dependencies;
     const { store } = applier;
     const leaseMsMin = LEASE_ELECTION_TIMEOUTS_MIN * config.electionTimeoutMsMin;
     this.#dependencies = dependencies;
@@ -79,9 +79,8 @@ export class Leader implements LeaderForReads {
     // No keep-alive succeeds until the entries of earlier leaders are applied.
     parts.duties.holdExpiries(raft.lastIndex);
     this.paceForSnapshot();
-    // A simulated node may have no random generator (`secret`). Such a node then needs an epoch only if its data was
-    // restored or imported, in which case `source` is set.
-    this.#needsEpoch = ports.secret !== undefined || store.epochs.source !== undefined;
+    // Data that was restored or imported has a `source`.
+    this.#needsEpoch = config.omitsEpochs !== true || store.epochs.source !== undefined;
     this.#queueEpoch();
   }
 
@@ -252,7 +251,7 @@ export class Leader implements LeaderForReads {
     const { config, ports, clock } = this.#dependencies;
     const [first] = this.#parts.proposals.queued;
     if (first?.kind === 'command' && isCommand(first, 'begin-epoch')) return;
-    const id = epochIdFrom(ports.secret?.() ?? 0);
+    const id = epochIdFrom(ports.secret());
     const clockUs = (clock.timeMs ?? 0) * 1_000;
     const text = encodeCommand({ kind: 'begin-epoch', leader: config.name, id, clockUs });
     this.#parts.proposals.addOwn({ kind: 'command', text }, /* position */ 0);

@@ -15,7 +15,7 @@ import type { Leader } from './leader.js';
 import type { LeaderParts } from './parts.js';
 import { createLeader, type OpenLeader } from './testing/leader.js';
 import type { LeaderConfig } from '#services/replica/leader-config.js';
-import { replicaConfig } from '#services/replica/testing/config.js';
+import { createSecrets, replicaConfig } from '#services/replica/testing/config.js';
 
 const TIMEOUT_MS = 1_000;
 const LEADER = {
@@ -49,6 +49,7 @@ class Node {
     role: 'leader' | 'follower' = 'leader',
   ) {
     const ports: Ports = {
+      secret: createSecrets(),
       digest,
       disk: { submit: () => undefined },
       passwords: {

@@ -25,8 +25,6 @@ import { SECRET_SESSIONS_FROM } from '#core/diagnostics/request-id.js';
 import { crc32 } from '#core/storage/index.js';
 import type { Ports } from '#services/replica/ports.js';
 
-type RandomSource = Pick<Ports, 'secret'>;
-
 /** Returns the owner of the sessions that this request may open and use, or undefined if it has no user. */
 export function identifyOwner({ inProxySession }: Request, user: RequestUser): string | undefined {
   if (inProxySession === true) return PROXY_OWNER;
@@ -48,15 +46,14 @@ export function checkSessionAccess(
   request: Request,
   user: RequestUser,
   store: Store,
-  { secret }: RandomSource,
 ): Refused | null {
   const session = store.sessionOf(request.session);
   if (!store.auth.enabled) {
     const isForeign = session?.owner === PROXY_OWNER && request.inProxySession !== true;
     return isForeign ? sessionEnded() : null;
   }
-  // A session from before authentication was enabled has a predictable id. Only simulated nodes lack `secret`.
-  const isGuessable = secret !== undefined && request.session < SECRET_SESSIONS_FROM;
+  // A session from before authentication was enabled has a predictable id.
+  const isGuessable = request.session < SECRET_SESSIONS_FROM;
   const isOwn =
     session !== undefined && !isGuessable && session.owner === identifyOwner(request, user);
   return checkLogin(request, user, store) ?? (isOwn ? null : sessionEnded());
@@ -65,11 +62,11 @@ export function checkSessionAccess(
 export function createOpenCommand(
   owner: string | undefined,
   { auth }: Store,
-  ports: RandomSource,
+  ports: Pick<Ports, 'secret'>,
 ): Command {
   const command: Command =
     owner === undefined ? { kind: 'open-session' } : { kind: 'open-session', owner };
-  if (!auth.enabled || ports.secret === undefined) return command;
+  if (!auth.enabled) return command;
   return { ...command, session: SECRET_SESSIONS_FROM + ports.secret() };
 }
 

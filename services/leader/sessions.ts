@@ -44,13 +44,13 @@ export class Sessions {
     context: RequestContext,
     now: number,
   ): boolean {
-    const { ports, replies, proposals } = this.#dependencies;
+    const { replies, proposals } = this.#dependencies;
     const { session, kind } = request;
     if (kind === RequestKind.openSession) {
       this.#open(source, request, user, context);
       return true;
     }
-    const refusal = checkSessionAccess(request, user, context.store, ports);
+    const refusal = checkSessionAccess(request, user, context.store);
     if (refusal !== null) replies.refused(source, refusal);
     else if (kind === RequestKind.closeSession) {
       proposals.add({ kind: 'close-session', session }, source);

@@ -65,8 +65,7 @@ export class WriteChecks {
     const user = identifyUser(caller, store.auth, ports);
     const write = createCommand(request, operation, user, clock.timeMs);
 
-    const sessionRefusal =
-      session === NO_SESSION ? null : checkSessionAccess(request, user, store, ports);
+    const sessionRefusal = session === NO_SESSION ? null : checkSessionAccess(request, user, store);
     if (sessionRefusal !== null) {
       this.deny(source, request, write, sessionRefusal);
       return null;

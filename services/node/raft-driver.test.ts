@@ -16,7 +16,7 @@ import { commandBody, StorageHarness } from '#simulator/cluster/index.js';
 import { encodeRequest } from '#library/session/encoded-request.js';
 import { digest } from './process/digest.js';
 import type { ReplicaEvent, Report } from '#services/replica/ports.js';
-import { replicaConfig } from '#services/replica/testing/config.js';
+import { createSecrets, replicaConfig } from '#services/replica/testing/config.js';
 import { Replica } from './replica.js';
 
 const TWO = nodeId(2);
@@ -60,6 +60,7 @@ class Leader {
         unread: () => 0,
         publish: () => undefined,
       },
+      secret: createSecrets(),
       digest,
       report: (report) => this.reports.push(report),
     });

@@ -4,12 +4,13 @@ import { SnapshotRestorer } from '#core/kv/index.js';
 import { commands, StorageHarness } from '#simulator/cluster/index.js';
 import { Replica } from './replica.js';
 import type { Ports } from '#services/replica/ports.js';
-import { replicaConfig } from '#services/replica/testing/config.js';
+import { createSecrets, replicaConfig } from '#services/replica/testing/config.js';
 import { digest } from './process/digest.js';
 
 const ports: Ports = {
   disk: { submit: () => undefined },
   network: { send: () => false, reply: () => undefined, unread: () => 0, publish: () => undefined },
+  secret: createSecrets(),
   digest,
   report: () => undefined,
 };

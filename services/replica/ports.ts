@@ -149,10 +149,8 @@ export interface Ports {
   readonly clientMemory?: ClientMemory;
   /** Hashes a login token. The replicated state stores only this hash. */
   readonly digest: (token: string) => string;
-  /**
-   * Returns a secure random number below 2^48, for ids. Without this port, as in some simulations, ids are log indexes.
-   */
-  secret?(): number;
+  /** Returns a secure random number below 2^48, for the ids of sessions and epochs. */
+  secret(): number;
   /** Without this port, nobody can set a password or log in. */
   readonly passwords?: Passwords;
   /** Returns the milliseconds since 1970, for times of writes, deadlines of keys, and the revision after a restore. */

@@ -58,6 +58,8 @@ export interface ReplicaConfig {
   readonly adaptive?: boolean;
   /** Multiplies the delay between losing the connection to the leader and campaigning. Only simulations set it. */
   readonly hintPauses?: number;
+  /** Leaders begin no epoch, except after a restore. Only lessons and tests set it, to keep their logs short. */
+  readonly omitsEpochs?: boolean;
   readonly seed: number;
   /** True for CLUSTER_STATE=existing: this node never helps to found a cluster (`founding.ts`). */
   readonly mustJoin: boolean;

@@ -61,6 +61,7 @@ export class PeerPort {
   /** The gate has already handled TLS, so grpc-js needs no credentials. */
   readonly #injector = this.grpc.createConnectionInjector(ServerCredentials.createInsecure());
   readonly #gate: ConnectionGate;
+  readonly #hasTls: boolean;
   readonly #connections = new Map<string, PeerConnection>();
   readonly #progressTimer = setInterval(() => this.#pollProgress(), PROGRESS_POLL_MS).unref();
 
@@ -70,6 +71,7 @@ export class PeerPort {
       connectionRejected,
     };
     this.#gate = new ConnectionGate(limits, events, /* queue */ null, identity);
+    this.#hasTls = identity !== null;
     subscribe(NEW_STREAM_CHANNEL, this.#widenWindow);
   }
 
@@ -101,10 +103,11 @@ export class PeerPort {
   };
 
   /**
-   * Returns the node id in the caller's certificate: `any` for a node's certificate without an id,
-   * and null if the caller is not a node.
+   * Returns the node id in the caller's certificate: `any` for a node's certificate without an id, or on a port
+   * without TLS, and null if the caller is not a node.
    */
   certifiedNode(peer: string): CertificateNames['nodeId'] {
+    if (!this.#hasTls) return 'any';
     const socket = this.#connections.get(peer)?.socket;
     return socket === undefined ? null : (callerNames(socket)?.nodeId ?? null);
   }

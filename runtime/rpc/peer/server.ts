@@ -40,11 +40,6 @@ export interface PeerServerHandler {
 
 export interface PeerServerOptions {
   readonly greetingTimeoutMs?: number;
-  /**
-   * Returns the node id in the certificate of the caller at this `host:port`: `any` for a node's certificate without an
-   * id, and null if the caller is not a node. This option is absent without TLS.
-   */
-  readonly certifiedNode?: (peer: string) => number | 'any' | null;
 }
 
 /** An incoming stream has no items to send, because this node answers only with its greeting. */
@@ -53,7 +48,6 @@ type PeerStream = MessageStream<never>;
 interface Service {
   readonly port: PeerPort;
   readonly handler: PeerServerHandler;
-  readonly certifiedNode: PeerServerOptions['certifiedNode'];
   /** The newest stream of each peer, by id. */
   readonly streams: Map<number, PeerStream>;
 }
@@ -62,10 +56,10 @@ interface Service {
 export function servePeers(
   port: PeerPort,
   handler: PeerServerHandler,
-  { greetingTimeoutMs = GREETING_TIMEOUT_MS, certifiedNode }: PeerServerOptions = {},
+  { greetingTimeoutMs = GREETING_TIMEOUT_MS }: PeerServerOptions = {},
 ): (peerId: number) => void {
   const streams = new Map<number, PeerStream>();
-  const service: Service = { port, handler, certifiedNode, streams };
+  const service: Service = { port, handler, streams };
   port.grpc.addService(streamService(PEER_PATH), {
     connect(call: IncomingCall): void {
       let peerId: number | null = null;
@@ -112,13 +106,13 @@ function acceptGreeting(
   stream: PeerStream,
   theirs?: PeerGreeting,
 ): number | null {
-  const { port, handler, certifiedNode, streams } = service;
+  const { port, handler, streams } = service;
   if (theirs === undefined) {
     const text = "a peer's first message has to carry a greeting (relevo/v1/peer.proto)";
     return refuse(service, stream, status.INVALID_ARGUMENT, text);
   }
   const { nodeId, name } = theirs;
-  const certifiedId = certifiedNode === undefined ? nodeId : certifiedNode(stream.address);
+  const certifiedId = port.certifiedNode(stream.address);
   if (certifiedId !== nodeId && certifiedId !== 'any') {
     // The text contains nothing about this node, because the caller is not authenticated as a peer.
     const owner = certifiedId === null ? "not a node's" : `node ${certifiedId}'s`;

@@ -16,7 +16,7 @@ import type { Ports } from '#services/replica/ports.js';
 import { ReplicaCounters } from '#services/replica/replica-counters.js';
 import { RequestHandler, type NodeContext } from '#services/node/requests/request-handler.js';
 import { digest } from '#services/node/process/digest.js';
-import { replicaConfig } from '#services/replica/testing/config.js';
+import { createSecrets, replicaConfig } from '#services/replica/testing/config.js';
 
 const CLIENT = 7;
 const MEBIBYTE = 2 ** 20;
@@ -44,6 +44,7 @@ class Bench {
 
   constructor(store: Store, context: Partial<NodeContext> = {}) {
     const ports: Ports = {
+      secret: createSecrets(),
       digest,
       disk: { submit: () => undefined },
       network: {

@@ -23,7 +23,7 @@ import { ObserverService, type NodeReport } from '#proto/generated/relevo/v1/obs
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { commandBody, StorageHarness } from '#simulator/cluster/index.js';
 import { encodeRequest } from '#library/session/encoded-request.js';
-import { replicaConfig } from '#services/replica/testing/config.js';
+import { createSecrets, replicaConfig } from '#services/replica/testing/config.js';
 import { LEADER_WAIT_MS } from '../health/completeness.js';
 import { Replica, type ReplicaEvent } from '../replica.js';
 import { WHOLE_HISTORY } from '../testing/leader.js';
@@ -112,6 +112,7 @@ class Node {
           unread: () => 0,
           publish: (state) => this.published.push(state),
         },
+        secret: createSecrets(),
         digest,
         report: (report) => this.reports.push(report),
       },

@@ -20,6 +20,7 @@ export function replicaConfig(changes: Changes = {}): ReplicaConfig {
     electionTimeoutMsMin: 1_000,
     electionTimeoutMsMax: 2_000,
     heartbeatMs: 100,
+    omitsEpochs: true,
     seed: 1,
     mustJoin: false,
     asksToLead: false,
@@ -36,4 +37,10 @@ export function replicaConfig(changes: Changes = {}): ReplicaConfig {
       ...changes.leader,
     },
   };
+}
+
+/** A port `secret` for tests. Its numbers differ from each other, and are the same in each run. */
+export function createSecrets(): () => number {
+  let last = 1_000_000;
+  return () => ++last;
 }

@@ -73,6 +73,7 @@ export function replicaConfigOf(
     adaptive:
       plan.adaptive === true && timeouts.electionTimeoutMsMin < timeouts.electionTimeoutMsMax,
     ...(plan.hintPauses === undefined ? {} : { hintPauses: plan.hintPauses }),
+    omitsEpochs: plan.hasEpochs !== true,
     seed,
     mustJoin,
     asksToLead: plan.asksToLead === true && node.number === 0,

@@ -424,7 +424,7 @@ export class SimulatedNode extends Process implements PeersOwner {
       },
       clientMemory: new ClientMemory(clientBytesOf(plan)),
       digest: (token) => token,
-      ...(plan.hasEpochs === true && { secret: () => this.random.bits() }),
+      secret: () => this.random.bits(),
       ...((plan.hasEpochs === true || counterClientsOf(plan) > 0) && {
         wallClockMs: () => this.wallClock.ms,
       }),

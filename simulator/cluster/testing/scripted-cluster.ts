@@ -16,7 +16,7 @@ import {
 import { Router, ROUTER_DEFAULTS } from '#services/proxy/router.js';
 import { createWelcome } from '#services/proxy/testing/bench.js';
 import { API_CLIENT, type RouterEvent } from '#services/proxy/types.js';
-import { replicaConfig } from '#services/replica/testing/config.js';
+import { createSecrets, replicaConfig } from '#services/replica/testing/config.js';
 import { SimulatedDisk } from '../disk/disk.js';
 import type { WorldRules } from '../index.js';
 import { Random } from '../random.js';
@@ -200,6 +200,7 @@ export class ScriptedCluster {
         unread: () => 0,
         publish: () => undefined,
       },
+      secret: createSecrets(),
       digest: (token) => token,
       wallClockMs: () => this.wallClockOf(id),
       report: (report) => {

@@ -2,6 +2,7 @@
  * One call with many messages, through the production client, proxy and nodes: the reader is slow, and the node that
  * sends, and once the proxy, are lost again and again.
  */
+import { createSecrets } from '#services/replica/testing/config.js';
 import { asAdmitted } from '#core/admission/admission.js';
 import type { Reply, Request } from '#core/envelope/frames.js';
 import { encodeCommand, Store } from '#core/kv/index.js';
@@ -222,6 +223,7 @@ class World {
     return new RequestHandler(
       { ...config, limits, partKeys: 1, leader: {} } as ReplicaConfig,
       {
+        secret: createSecrets(),
         digest: (token) => token,
         disk: { submit: () => undefined },
         network,

@@ -115,18 +115,14 @@ async function peerPort(): Promise<Port> {
     identity,
     connectionRejected: (_address, why) => refused.push(why),
   });
-  servePeers(
-    server,
-    {
-      greeting: () => greetingOf(2, 1),
-      refusal: () => null,
-      opened: ({ nodeId }) => opened.push(String(nodeId)),
-      messages: () => undefined,
-      closed: () => undefined,
-      refused: (_address, message) => refused.push(message),
-    },
-    { certifiedNode: (peer) => server.certifiedNode(peer) },
-  );
+  servePeers(server, {
+    greeting: () => greetingOf(2, 1),
+    refusal: () => null,
+    opened: ({ nodeId }) => opened.push(String(nodeId)),
+    messages: () => undefined,
+    closed: () => undefined,
+    refused: (_address, message) => refused.push(message),
+  });
   const port = await server.listen('127.0.0.1', 0);
   cleanups.push(() => identity.close());
   cleanups.push(() => server.forceShutdown());

@@ -9,7 +9,7 @@ import { decodeRequests, encodeReplies, encodeRequests } from '#runtime/rpc/enve
 import { SimulatedDisk } from '#simulator/cluster/disk/disk.js';
 import { MalformedMessage } from '#core/protobuf/index.js';
 import { Random } from '#simulator/cluster/random.js';
-import { replicaConfig } from '#services/replica/testing/config.js';
+import { createSecrets, replicaConfig } from '#services/replica/testing/config.js';
 import { requests } from '../inputs/frames.js';
 import { encodedPeerMessages } from '../inputs/messages.js';
 import { changed, wireChanges } from '../inputs/mutations.js';
@@ -120,6 +120,7 @@ class ReplicaHarness {
   #ports(): Ports {
     return {
       disk: this.#disk,
+      secret: createSecrets(),
       digest: (token) => token,
       network: {
         send: () => true,

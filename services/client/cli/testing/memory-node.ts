@@ -21,7 +21,7 @@ import { CompactionRequest, PutResponse } from '#proto/generated/messages.js';
 import { SimulatedDisk } from '#simulator/cluster/disk/disk.js';
 import { Random } from '#simulator/cluster/random.js';
 import { Replica, type ReplicaEvent } from '#services/node/replica.js';
-import { replicaConfig } from '#services/replica/testing/config.js';
+import { createSecrets, replicaConfig } from '#services/replica/testing/config.js';
 import type { Link, LinkEvents, Transport } from '#library/index.js';
 
 /** Long enough for the answers that a node delays, such as the messages of watches. */
@@ -95,6 +95,7 @@ export class MemoryNode implements Transport {
         unread: () => 0,
         publish: () => undefined,
       },
+      secret: createSecrets(),
       digest: (token) => token,
       report: (report) => {
         if (report.type === 'request-error') throw report.error;

@@ -116,7 +116,7 @@ export class Peers {
     const own = config.nodes.find(({ id }) => id === config.nodeId);
     this.#ownAddress = own === undefined ? '' : formatNodeAddress(own);
 
-    const { identity, names, event, log } = dependencies;
+    const { names, event, log } = dependencies;
     this.#connectionWatch = new ConnectionWatch(() => this.#findMissingConnections(), names, log);
 
     const handler: PeerServerHandler = {
@@ -129,8 +129,7 @@ export class Peers {
       closed: (from) => this.#onIncomingClosed(from),
       refused: logRejections(log, 'peer-refused'),
     };
-    const certified = { certifiedNode: (peer: string) => server.certifiedNode(peer) };
-    this.#closeIncomingStream = servePeers(server, handler, identity === null ? {} : certified);
+    this.#closeIncomingStream = servePeers(server, handler);
   }
 
   /**

@@ -5,6 +5,7 @@
 export * from './types.js';
 export { InvariantBroken, LeaderLacksEntries } from './invariants.js';
 export type { RaftConfig, RaftStart } from './config.js';
+export { commandBody, commandBytes } from './log.js';
 export { allMembers, isMember } from './membership.js';
 export { isQuorum, quorumSize } from './quorum.js';
 export { Raft, type PeerProgress, type RaftView } from './raft.js';

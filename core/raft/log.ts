@@ -4,6 +4,7 @@
  */
 import type {
   Entry,
+  EntryBody,
   EntrySource,
   LogIndex,
   LogPosition,
@@ -32,13 +33,23 @@ const ENVELOPE_BYTES = 64;
 const MEMBERSHIP_BYTES = 128;
 const MEMBER_BYTES = 12;
 
+/** Makes the body of a command whose text has this many bytes of UTF-8. */
+export function commandBody(text: string, bytes: number): EntryBody {
+  return bytes === text.length ? { kind: 'command', text } : { kind: 'command', text, bytes };
+}
+
+/** The size of a command's text in bytes of UTF-8, or 0 for another entry. It reads nothing from the disk. */
+export function commandBytes(body: EntryBody): number {
+  return body.kind === 'command' ? (body.bytes ?? body.text.length) : 0;
+}
+
 /**
  * The approximate size of an entry in a message, in bytes. This size counts towards the limits for batches and for the
  * uncommitted part of the log.
  */
 export function entryBytes(entry: Entry): number {
   const { body } = entry;
-  if (body.kind === 'command') return ENVELOPE_BYTES + (body.length ?? body.text.length);
+  if (body.kind === 'command') return ENVELOPE_BYTES + commandBytes(body);
   if (body.kind === 'membership') {
     return (
       MEMBERSHIP_BYTES +

@@ -32,8 +32,9 @@ export type EntryBody =
       readonly kind: 'command';
       /** JSON members without braces, which only the state machine understands. Each access may decode them again. */
       readonly text: string;
-      /** These avoid decoding `text`: its length (in characters or bytes), its first characters, and a prefix test. */
-      readonly length?: number;
+      /** The size of `text` in UTF-8. It may be absent if `text` is ASCII. Read it with `commandBytes`. */
+      readonly bytes?: number;
+      /** These avoid decoding `text`: its first characters, and a prefix test. */
       readonly opening?: string;
       startsWith?(ascii: string): boolean;
     }

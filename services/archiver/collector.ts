@@ -2,6 +2,7 @@
  * Turns the cluster's changes into the lines of the next file. Each revision begins with a *stamp*:
  * a line with its number and its time. `take` makes no call, so it also works when all nodes are lost.
  */
+import { utf8Length } from '#core/collections/utf8-length.js';
 import { isGrantedLease } from '#core/api/reserved.js';
 import {
   Auth,
@@ -253,7 +254,7 @@ export class Collector {
     if (!isTombstone(change)) last.lastPut = change;
     if (isGrantedLease(lease)) last.leases.add(lease);
     last.lines.push(line);
-    this.#bytes += line.length;
+    this.#bytes += utf8Length(line);
   }
 
   #wholeRevisions(): ReceivedRevision[] {

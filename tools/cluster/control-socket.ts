@@ -156,7 +156,8 @@ function readBody(request: IncomingMessage): Promise<string> {
     let text = '';
     request.setEncoding('utf8');
     request.on('data', (chunk: string) => {
-      if (text.length + chunk.length > BODY_BYTES_MAX) reject(new Error('the request is too long'));
+      if (Buffer.byteLength(text + chunk) > BODY_BYTES_MAX)
+        reject(new Error('the request is too long'));
       else text += chunk;
     });
     request.on('end', () => resolve(text));

@@ -4,7 +4,7 @@
  * or give them another state than the leader's.
  */
 import { REQUEST_BYTES_CEILING } from '../../api/sizes.js';
-import { fromText } from '../text/conversions.js';
+import { utf8Length } from '../../collections/utf8-length.js';
 import { decodeCommand, encodeCommand } from './command-text.js';
 import type { Command } from './command.js';
 
@@ -50,7 +50,7 @@ export function checkedText(command: Command): string | CommandProblem {
 function checkSize(text: string): CommandProblem | null {
   // A UTF-16 code unit takes at most three bytes of UTF-8, so a short text needs no encoding.
   if (3 * text.length <= COMMAND_BYTES_MAX) return null;
-  const bytes = fromText(text).length;
+  const bytes = utf8Length(text);
   if (bytes <= COMMAND_BYTES_MAX) return null;
   const message = `the request takes ${bytes} bytes in the log, the limit is ${COMMAND_BYTES_MAX}. Split it.`;
   return { code: 'too-large', message };

@@ -1,5 +1,13 @@
 import fc from 'fast-check';
-import { logIndex, nodeId, term, type Entry, type EntryBody } from '../../raft/index.js';
+import {
+  commandBody,
+  commandBytes,
+  logIndex,
+  nodeId,
+  term,
+  type Entry,
+  type EntryBody,
+} from '../../raft/index.js';
 import { LogCache } from './log-cache.js';
 import { BEGINNING } from './notes-and-headers.js';
 import { decodeLines, encodeEntries, LinesMalformed } from './entry-line.js';
@@ -8,6 +16,7 @@ import { upTo } from '#testing/jest/size.js';
 
 const NO_CHAIN = '00000000';
 const decoder = new TextDecoder();
+const command = (text: string): EntryBody => commandBody(text, Buffer.byteLength(text));
 
 const body: fc.Arbitrary<EntryBody> = fc.oneof(
   fc.constant<EntryBody>({ kind: 'no-op' }),
@@ -18,7 +27,7 @@ const body: fc.Arbitrary<EntryBody> = fc.oneof(
   }),
   fc
     .string({ unit: 'grapheme', maxLength: 60 })
-    .map((value): EntryBody => ({ kind: 'command', text: `"put":${JSON.stringify(value)}` })),
+    .map((value): EntryBody => command(`"put":${JSON.stringify(value)}`)),
 );
 
 const entries = (maxLength: number): fc.Arbitrary<Entry[]> =>
@@ -228,7 +237,7 @@ test('lines that fill several blocks of text survive, also if only a late one is
       const list = values.map(([length, last], at): Entry => ({
         index: logIndex(at + 1),
         term: term(1),
-        body: { kind: 'command', text: `"put":"${'x'.repeat(length)}${last}"` },
+        body: command(`"put":"${'x'.repeat(length)}${last}"`),
       }));
       const cache = new LogCache({ base: BEGINNING, pieces: [] });
       cache.append(list);
@@ -247,7 +256,7 @@ test('long and short commands in one batch have the same bytes as single lines',
   fc.assert(
     fc.property(fc.array(texts, { maxLength: 4 }), (commands) => {
       const batch = commands.map((text, at): Entry => {
-        return { index: logIndex(at + 1), term: term(2), body: { kind: 'command', text } };
+        return { index: logIndex(at + 1), term: term(2), body: command(text) };
       });
       const { bytes } = encodeEntries(NO_CHAIN, batch);
       // The bytes must not depend on a buffer that the next batch uses.
@@ -259,4 +268,15 @@ test('long and short commands in one batch have the same bytes as single lines',
     }),
     { numRuns: 20 },
   );
+});
+
+test('a received entry knows the size of its text in bytes', () => {
+  const texts = ['"a":"中文"', '"a":"b"', '"a":"😀é"'];
+  const entries = texts.map((text, at) => ({
+    index: logIndex(at + 1),
+    term: term(1),
+    body: command(text),
+  }));
+  const received = decodeLines('00000000', encodeEntries('00000000', entries).bytes);
+  expect(received.map(({ body }) => commandBytes(body))).toEqual([12, 7, 12]);
 });

@@ -8,7 +8,9 @@
  * previous entry, so the checksum is called the chain value. The chain reveals a missing, repeated or misplaced line.
  */
 import { copies } from '../../protobuf/index.js';
+import { utf8Length } from '../../collections/utf8-length.js';
 import {
+  commandBody,
   logIndex,
   nodeId,
   term,
@@ -95,9 +97,9 @@ export function extractContent(line: string): string {
   return line.slice(start, -TAIL_BYTES);
 }
 
-/** Reverses `encodeBody`. Returns null for an invalid text. */
-export function parseBody(text: string): EntryBody | null {
-  if (!isReserved(text)) return { kind: 'command', text };
+/** Reverses `encodeBody`. `bytes` is the size of the text in UTF-8. Returns null for an invalid text. */
+export function parseBody(text: string, bytes = utf8Length(text)): EntryBody | null {
+  if (!isReserved(text)) return commandBody(text, bytes);
   if (text === NO_OP) return noOpBody;
   if (text === SNAPSHOT) return snapshotBody;
   const [, head = text, command] = /^([^}]*\}),(.+)$/s.exec(text) ?? [];
@@ -265,7 +267,8 @@ export function readEntry(cursor: LineCursor): Entry | string {
   if (stored < 0) return 'it does not end with a checksum';
   const chain = computeChain(cursor.chain, bytes, at, lineEnd - TAIL_BYTES);
   if (chain !== stored) return `its checksum is ${hex(stored)}, and ${hex(chain)} was expected`;
-  const entry = parseEntry(text, textAt, textLineEnd - TAIL_BYTES);
+  const extraBytes = lineEnd - at - (textLineEnd - textAt);
+  const entry = parseEntry(text, textAt, textLineEnd - TAIL_BYTES, extraBytes);
   if (typeof entry !== 'string') {
     cursor.at = lineEnd + 1;
     cursor.textAt = textLineEnd + 1;
@@ -274,8 +277,11 @@ export function readEntry(cursor: LineCursor): Entry | string {
   return entry;
 }
 
-/** Parses `{"index":12,"term":2,<body>` in text [start, end). A string result says why the line is invalid. */
-function parseEntry(text: string, start: number, end: number): Entry | string {
+/**
+ * Parses `{"index":12,"term":2,<body>` in text [start, end), which has `extraBytes` more bytes than characters. A string
+ * result says why the line is invalid.
+ */
+function parseEntry(text: string, start: number, end: number, extraBytes: number): Entry | string {
   if (!text.startsWith(INDEX_KEY, start)) return 'it does not begin with {"index":';
   const indexAt = start + INDEX_KEY.length;
   const indexEnd = skipDigits(text, indexAt);
@@ -287,7 +293,8 @@ function parseEntry(text: string, start: number, end: number): Entry | string {
   if (index < 0 || entryTerm < 0)
     return 'its index or term is not a whole number from 1 to 2^53 - 1';
   if (text.charCodeAt(termEnd) !== COMMA || termEnd + 1 >= end) return 'it has no content';
-  const body = parseBody(text.slice(termEnd + 1, end));
+  const content = text.slice(termEnd + 1, end);
+  const body = parseBody(content, content.length + extraBytes);
   if (body === null) return 'its content has an invalid format';
   return { index: logIndex(index), term: term(entryTerm), body };
 }

@@ -1,6 +1,6 @@
 /** How much of the log may stay in memory is said in bytes, and given back in small pieces. */
 import fc from 'fast-check';
-import { logIndex, term, type Entry } from '../../raft/index.js';
+import { commandBody, logIndex, term, type Entry } from '../../raft/index.js';
 import { StorageHarness } from '#simulator/cluster/index.js';
 import { sized, upTo } from '#testing/jest/size.js';
 import { LogCache } from './log-cache.js';
@@ -105,9 +105,9 @@ test('a command that is made again from its line is equal to it', () => {
             body,
           } = bench.storage.sourceOf(entry).entryAt(entry.index);
           if (body.kind !== 'command') throw new Error(`it is ${body.kind}`);
-          const { kind, text, length } = body;
+          const { kind, text, bytes } = body;
           expect({ index, term: entryTerm, body: { kind, text } }).toEqual(entry);
-          expect(length).toBe(text.length);
+          expect(bytes).toBe(Buffer.byteLength(text));
           expect(body.opening).toBe(text.slice(0, 400));
           for (const start of ['"put":', '"pun":', text, `${text},`]) {
             expect(body.startsWith?.(start)).toBe(text.startsWith(start));
@@ -134,7 +134,7 @@ test('consecutive commands share their source, but not with a log that a snapsho
 test('the lines in memory are right when texts that are not ASCII reach the end of a buffer', () => {
   const bench = new StorageHarness(1);
   bench.start();
-  const body = { kind: 'command', text: `"text":"${'€'.repeat(9_000)}"` } as const;
+  const body = commandBody(`"text":"${'€'.repeat(9_000)}"`, 27_009);
   const appended = entries(Array<number>(25).fill(0)).map((entry) => ({ ...entry, body }));
   for (const entry of appended) bench.storage.append([entry]);
   const lines = bench.storage.linesBetween(logIndex(1), logIndex(appended.length));

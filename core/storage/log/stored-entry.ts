@@ -56,7 +56,7 @@ export function withLazyText(entry: Entry, piece: PieceLines & { readonly first:
   const bytes = (starts.at(-1) ?? 0) - (starts[0] ?? 0);
   if (body.kind !== 'command' || bytes < LONG_LINE_BYTES * (starts.length - 1)) return entry;
   const line = index - first;
-  const command = new StoredCommand(body.length ?? body.text.length, piece, line);
+  const command = new StoredCommand(piece, line);
   return new StoredEntry(index, entryTerm, command, piece, line);
 }
 
@@ -67,8 +67,7 @@ export function createLazyEntry(
   entryTerm: Entry['term'],
 ): Entry {
   const line = index - piece.first;
-  const length = textEnd(piece, line) - textStart(piece, line);
-  return new StoredEntry(index, entryTerm, new StoredCommand(length, piece, line), piece, line);
+  return new StoredEntry(index, entryTerm, new StoredCommand(piece, line), piece, line);
 }
 
 /** Returns where the text of line `line` begins: after the index and the term. */
@@ -84,6 +83,7 @@ function textEnd({ starts }: PieceLines, line: number): number {
 /** The body of a command whose text is decoded on each access. */
 class StoredCommand {
   readonly kind = 'command';
+  readonly bytes: number;
   readonly #piece: PieceLines;
   readonly #line: number;
   /**
@@ -92,26 +92,23 @@ class StoredCommand {
    */
   readonly #firstLetter: number | undefined;
 
-  constructor(
-    /** The size of the text: in characters if it was decoded before, otherwise in bytes. */
-    readonly length: number,
-    piece: PieceLines,
-    line: number,
-  ) {
+  constructor(piece: PieceLines, line: number) {
+    const start = textStart(piece, line);
+    this.bytes = textEnd(piece, line) - start;
     this.#piece = piece;
     this.#line = line;
-    this.#firstLetter = piece.bytes[textStart(piece, line) + 1];
+    this.#firstLetter = piece.bytes[start + 1];
   }
 
   get text(): string {
-    const text = decodeUtf8(this.#bytes());
+    const text = decodeUtf8(this.#textBytes());
     if (text === null) throw new Error('a line of the log in memory is not UTF-8');
     return text;
   }
 
   /** The start of the text, for display. This start may end in the middle of a character. */
   get opening(): string {
-    return new TextDecoder().decode(this.#bytes().subarray(0, OPENING_BYTES));
+    return new TextDecoder().decode(this.#textBytes().subarray(0, OPENING_BYTES));
   }
 
   startsWith(asciiPrefix: string): boolean {
@@ -121,10 +118,10 @@ class StoredCommand {
     for (let i = 0; i < asciiPrefix.length; i++) {
       if (bytes[start + i] !== asciiPrefix.charCodeAt(i)) return false;
     }
-    return asciiPrefix.length <= this.length;
+    return asciiPrefix.length <= this.bytes;
   }
 
-  #bytes(): Uint8Array {
+  #textBytes(): Uint8Array {
     const piece = this.#piece;
     return piece.bytes.subarray(textStart(piece, this.#line), textEnd(piece, this.#line));
   }

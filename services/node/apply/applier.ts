@@ -17,11 +17,11 @@ import {
   type SnapshotMeta,
   type Entry,
   type Membership,
+  commandBytes,
   logIndex,
   type Raft,
 } from '#core/raft/index.js';
 import type { Storage } from '#core/storage/index.js';
-import { entryBytes } from './event-work.js';
 import { memoryOf, unitsPerSlice, type ReplicaConfig } from '#services/replica/replica-config.js';
 import type { Leader } from '#services/leader/leader.js';
 import { check, checkEqual, checkSameMembers } from '#core/invariants/checks.js';
@@ -155,7 +155,7 @@ export class Applier {
         // Frees the entry's text. If a follower still needs the entry, Raft reads it from the storage.
         if (entry.body.kind === 'command') raft.releaseEntry(entry.index, storage.sourceOf(entry));
       }
-      workBudget -= store.workDone - workBefore + unitsOf(entryBytes(entry));
+      workBudget -= store.workDone - workBefore + unitsOf(commandBytes(entry.body));
       if (workBudget <= 0 || store.isApplying) break;
     }
     return null;
@@ -173,7 +173,7 @@ export class Applier {
     switch (body.kind) {
       case 'command':
         this.#sinceMarker.commandsSinceMarker += 1;
-        this.#sinceMarker.bytesSinceMarker += entryBytes(entry);
+        this.#sinceMarker.bytesSinceMarker += commandBytes(body);
         return this.#store.beginApply(index, body.text, decoded, unitsPerSlice(config));
       case 'membership':
         this.#membership = body.membership;

@@ -4,7 +4,7 @@
  * which the simulator checks (`simulator/cluster/invariants/bounded-work.ts`).
  */
 import { unitsOf, type WorkCounter } from '#core/kv/index.js';
-import type { Entry } from '#core/raft/index.js';
+import { commandBytes, type Entry } from '#core/raft/index.js';
 
 /** The units of work of one event, by kind. */
 export interface WorkDone {
@@ -73,7 +73,7 @@ export class EventWork {
   }
 
   countReplicated(entries: readonly Entry[]): void {
-    for (const entry of entries) this.#stepUnits += 1 + unitsOf(entryBytes(entry));
+    for (const entry of entries) this.#stepUnits += 1 + unitsOf(commandBytes(entry.body));
     this.#done.replicated = Math.max(this.#done.replicated, this.#stepUnits);
   }
 
@@ -96,9 +96,4 @@ export function totalWork(done: WorkDone): number {
   return (
     done.restored + done.received + done.replicated + done.applied + done.answered + done.saved
   );
-}
-
-/** Returns the approximate size of the entry's command, without reading its text from the disk. */
-export function entryBytes({ body }: Entry): number {
-  return body.kind === 'command' ? (body.length ?? body.text.length) : 0;
 }

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { encodeCommand, fromText, Store, type Command } from '#core/kv/index.js';
 import { Choices, someCommand } from '#core/kv/testing/commands.js';
-import { nodeId, type Entry, type EntryBody } from '#core/raft/index.js';
+import { commandBody, nodeId, type Entry, type EntryBody } from '#core/raft/index.js';
 import { crc32, hex } from '#core/storage/crc32.js';
 import { encodeEntries } from '#core/storage/index.js';
 import { TAIL_BYTES } from '#core/storage/sealed-line.js';
@@ -41,7 +41,7 @@ export const commandTexts = weighted(
 const IDS = [1, 2, 3, 4].map(nodeId);
 
 export const bodies = weighted<EntryBody>(
-  [5, commandTexts.map((text) => ({ kind: 'command', text }))],
+  [5, commandTexts.map((text) => commandBody(text, Buffer.byteLength(text)))],
   [2, fc.constantFrom({ kind: 'no-op' }, { kind: 'snapshot' })],
   [
     1,

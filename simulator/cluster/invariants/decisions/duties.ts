@@ -6,7 +6,7 @@ import { Outcome, RequestKind, type Reply } from '#core/envelope/frames.js';
 import { sumOf } from '#core/invariants/checks.js';
 import { decodeCommand } from '#core/kv/index.js';
 import type { Entry, LogIndex, NodeId } from '#core/raft/index.js';
-import { entryBytes } from '#services/node/apply/event-work.js';
+import { utf8Length } from '#core/collections/utf8-length.js';
 import { LOGIN_REPORT_ID } from '#services/node/requests/login-uses.js';
 import {
   connectionOfForwarder,
@@ -164,8 +164,10 @@ export class DutyDecisions {
     const sinceMarker = log.slice(log.findLastIndex(({ body }) => body.kind === 'snapshot') + 1);
     const commands = sinceMarker.filter(({ body }) => body.kind === 'command');
 
-    // A node counts the length of a command in characters or in bytes, so the nodes' sums differ.
-    const hasGrown = commands.length >= entriesMax || 2 * sumOf(commands, entryBytes) >= bytesMax;
+    const bytes = sumOf(commands, ({ body }) =>
+      body.kind === 'command' ? utf8Length(body.text) : 0,
+    );
+    const hasGrown = commands.length >= entriesMax || bytes >= bytesMax;
     const isQuiet = quietMs === 'auto' || hasReached(this.applied.at + quietMs, now);
     const isDue = commands.length > 0 && (hasGrown || isQuiet);
     this.justify('a snapshot follows many commands, or a pause after some', isDue);

@@ -68,7 +68,7 @@ export class GatewayResponse {
   /** Sends the whole body, after the caller has written the head. */
   sendBody(body: string | Uint8Array): void {
     // The memory of the call covers a short body.
-    if (body.length <= CALL_BYTES && this.#response.req.complete) {
+    if (Buffer.byteLength(body) <= CALL_BYTES && this.#response.req.complete) {
       this.#isEnded = true;
       this.#response.end(body);
     } else this.#end(body);

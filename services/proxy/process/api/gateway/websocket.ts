@@ -111,7 +111,7 @@ function readBearerToken({ headers }: IncomingMessage): string | undefined {
 function createOutput(socket: WebSocket, { limits, request }: Handshake): Output {
   // `fin` marks the last frame of a message. A client that does not read is dropped if memory is scarce.
   const write = (text: string, done: () => void, fin = true): void => {
-    const release = countUnsent(limits, request.socket, text.length);
+    const release = countUnsent(limits, request.socket, Buffer.byteLength(text));
     socket.send(text, { fin }, (error) => {
       release();
       if (!error) done();

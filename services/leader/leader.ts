@@ -13,7 +13,6 @@
 import { ANONYMOUS, RequestKind, type ReadEvidence, type Request } from '#core/envelope/frames.js';
 import { check, checkEqual } from '#core/invariants/checks.js';
 import {
-  encodeCommand,
   epochIdFrom,
   isCommand,
   isWrite,
@@ -44,6 +43,8 @@ export interface LeaderLoad {
   readonly proposedBytes: number;
   /** The number of those proposals that are in the log. */
   readonly countInLog: number;
+  /** Whether the queue waits for the steps of a very long command. */
+  readonly isHeld: boolean;
   readonly throttle: Readonly<Pick<WriteThrottle, 'size' | 'rates' | 'isDelaying'>>;
 }
 
@@ -88,22 +89,19 @@ export class Leader implements LeaderForReads {
   get unfinished(): number {
     const { writes, memberChanges, proposals } = this.#parts;
     return (
-      writes.throttle.size + memberChanges.size + proposals.countBeforeLog + proposals.countInLog
+      writes.throttle.size + memberChanges.size + proposals.queued.length + proposals.countInLog
     );
   }
 
   get load(): LeaderLoad {
-    const { proposals, writes } = this.#parts;
-    return {
-      proposedBytes: proposals.bytes,
-      countInLog: proposals.countInLog,
-      throttle: writes.throttle,
-    };
+    const { bytes, countInLog, isHeld } = this.#parts.proposals;
+    return { proposedBytes: bytes, countInLog, isHeld, throttle: this.#parts.writes.throttle };
   }
 
   /** Whether `closeBatch` has entries for Raft. */
   get hasBatch(): boolean {
-    return this.#parts.proposals.queued.length > 0;
+    const { queued, isHeld } = this.#parts.proposals;
+    return queued.length > 0 && !isHeld;
   }
 
   /** Whether requests wait for `resume`. */
@@ -113,8 +111,14 @@ export class Leader implements LeaderForReads {
 
   /** When `tick` or `resume` is due, in ms. */
   get deadline(): number {
-    const { duties, writes, passwords, proposals } = this.#parts;
-    return Math.min(duties.deadline, writes.deadline, passwords.deadline, proposals.deadline);
+    const { writes, passwords, proposals } = this.#parts;
+    return Math.min(this.#dutiesAt, writes.deadline, passwords.deadline, proposals.deadline);
+  }
+
+  /** The duties wait while the queue is held, because each check expects the entries of the last one in the log. */
+  get #dutiesAt(): number {
+    const { proposals, duties } = this.#parts;
+    return proposals.isHeld ? Infinity : duties.deadline;
   }
 
   /**
@@ -253,8 +257,8 @@ export class Leader implements LeaderForReads {
     if (first?.kind === 'command' && isCommand(first, 'begin-epoch')) return;
     const id = epochIdFrom(ports.secret());
     const clockUs = (clock.timeMs ?? 0) * 1_000;
-    const text = encodeCommand({ kind: 'begin-epoch', leader: config.name, id, clockUs });
-    this.#parts.proposals.addOwn({ kind: 'command', text }, /* position */ 0);
+    const command = { kind: 'begin-epoch', leader: config.name, id, clockUs } as const;
+    this.#parts.proposals.addOwnCommand(command, /* position */ 0);
   }
 
   /** Raft has appended the batch to the log, from `firstIndex` on. */
@@ -330,9 +334,10 @@ export class Leader implements LeaderForReads {
   /** Runs the timers that are due. */
   tick(now: number): void {
     const { proposals, passwords, duties, memberChanges, handover } = this.#parts;
+    const areDutiesDue = now >= this.#dutiesAt;
     proposals.tick(now);
     if (now >= passwords.deadline) passwords.tick(this.#dependencies.applier.store.auth, now);
-    if (now < duties.deadline) return;
+    if (!areDutiesDue) return;
     if (!duties.postponeAfterPause(now)) this.#performDuties(now);
     memberChanges.checkPromotion(now);
     handover.checkDisk();
@@ -466,12 +471,13 @@ export class Leader implements LeaderForReads {
       writes.throttle.rates.follower < Infinity,
       catchUp.writeRateMax < Infinity,
     );
-    for (const part of [writes, passwords, duties, proposals])
+    for (const part of [writes, passwords, proposals.isHeld ? proposals : duties])
       check('a leader wakes for the deadlines of its parts', this.deadline <= part.deadline);
   }
 
   /** Call it if the node plans no immediate further event. */
   checkNoneIsReady(context: RequestContext): void {
+    check('a node does not sleep while a write can continue', !this.hasBatch);
     this.#parts.writes.checkNoneIsReady(context);
   }
 

@@ -59,7 +59,7 @@ export function createParts(node: LeaderDependencies, now: number) {
   const outbox: RaftEvent[] = [];
   const keys = new KeyExpiry(findInherited(raft, store.appliedIndex, setsDeadline));
   const duties = new LeaderDuties(config.leader, now, keys);
-  const proposals = new Proposals(ports, counters, replies);
+  const proposals = new Proposals(ports, counters, replies, config.longCommandBytes);
   const transfers = new Transfers({ config, raft, outbox });
   const writes = new Writes({ ...node, proposals, duties });
   const sessions = new Sessions({ config, ports, replies, proposals, duties });

@@ -1,8 +1,10 @@
+import { fromText } from '#core/kv/index.js';
+import { commandBytes } from '#core/raft/index.js';
 import type { Ports } from '#services/replica/ports.js';
 import { ReplicaCounters } from '#services/replica/replica-counters.js';
 import { Replies } from '#services/replica/replies.js';
-import { LONG_TEXT_LENGTH, PAUSE_MS } from './long-proposal.js';
-import { Proposals } from './proposals.js';
+import { LONG_COMMAND_BYTES, PAUSE_MS } from './long-command.js';
+import { PROPOSAL_OVERHEAD_BYTES, Proposals } from './proposals.js';
 
 const PORTS = { report: () => undefined } as unknown as Ports;
 
@@ -12,8 +14,7 @@ function newProposals() {
   const open = (id: number): void =>
     proposals.add({ kind: 'open-session' }, { connection: 7, id, session: 0, sequence: 0 });
   /** With `session` 2^53, the text does not read back. */
-  const addLong = (id: number, session = 0): void => {
-    const value = 'v'.repeat(LONG_TEXT_LENGTH);
+  const addLong = (id: number, session = 0, value = 'v'.repeat(LONG_COMMAND_BYTES)): void => {
     const operation = { kind: 'put', key: 'k', value, lease: 0, prevKv: false } as const;
     const numbers = { session, sequence: session === 0 ? 0 : 1 };
     const write = { kind: 'write', ...numbers, lowestAwaited: 0, operation } as const;
@@ -51,16 +52,16 @@ test('a session counts as opening until its proposal ends, in whichever way', ()
 });
 
 describe('a very long command', () => {
-  test('is queued after two pauses, which begin when the step before has ended', () => {
+  test('holds the queue for two pauses, which begin when the step before has ended', () => {
     const { proposals, addLong } = newProposals();
     addLong(1);
     const deadlines = [50, 51, 50 + PAUSE_MS, 100, 100 + PAUSE_MS].map((now) => {
-      expect([proposals.queued.length, proposals.countBeforeLog]).toEqual([0, 1]);
+      expect(proposals.isHeld).toBe(true);
       proposals.tick(now);
       return proposals.deadline;
     });
     expect(deadlines).toEqual([50 + PAUSE_MS, 50 + PAUSE_MS, -Infinity, 100 + PAUSE_MS, Infinity]);
-    expect(proposals.queued).toHaveLength(1);
+    expect([proposals.queued.length, proposals.isHeld]).toEqual([1, false]);
 
     proposals.onAppended(1);
     expect(proposals.hasLongCommand).toBe(true);
@@ -68,11 +69,12 @@ describe('a very long command', () => {
     expect(proposals.hasLongCommand).toBe(false);
   });
 
-  test('is not replaced by a second one, which is queued at once', () => {
+  test('is measured in bytes, and not in characters', () => {
     const { proposals, addLong } = newProposals();
-    addLong(1);
-    addLong(2);
-    expect(proposals.listRequests().map(({ id }) => id)).toEqual([2, 1]);
+    addLong(1, 0, fromText('中'.repeat(LONG_COMMAND_BYTES / 3 + 1)));
+    expect(proposals.bytes).toBeGreaterThan(LONG_COMMAND_BYTES);
+    expect(proposals.queued.map(commandBytes)).toEqual([proposals.bytes - PROPOSAL_OVERHEAD_BYTES]);
+    expect(proposals.isHeld).toBe(true);
   });
 
   test('is refused if its text does not read back, and the other proposals stay', () => {
@@ -85,7 +87,7 @@ describe('a very long command', () => {
     expect(proposals.hasLongCommand).toBe(false);
     proposals.checkInvariants(0);
     proposals.onAppended(1);
-    expect([1, 2, 3].map((index) => proposals.get(index)?.id)).toEqual([1, 3, undefined]);
+    expect([1, 2, 3].map((index) => proposals.get(index)?.id)).toEqual([1, undefined, 3]);
   });
 
   test('counts as an attempt, and is returned with the queue when the leader steps down', () => {

@@ -7,6 +7,7 @@
  * proposal that fails was certainly not executed. A proposal in the log has an unknown outcome, because the next leader
  * may still commit it.
  */
+import { utf8Length } from '#core/collections/utf8-length.js';
 import { Heap, type HeapEntry } from '#core/collections/heap.js';
 import { IdMap } from '#core/collections/id-map.js';
 import {
@@ -18,13 +19,13 @@ import {
   type CommandProblem,
   type Refused,
 } from '#core/kv/index.js';
-import type { EntryBody } from '#core/raft/index.js';
+import { commandBody, type EntryBody } from '#core/raft/index.js';
 import { auditUnknown } from '#services/replica/audit.js';
 import type { Ports } from '#services/replica/ports.js';
 import type { ReplicaCounters } from '#services/replica/replica-counters.js';
 import type { WriteSource, Replies } from '#services/replica/replies.js';
 import { check, checkEqual, sumOf } from '#core/invariants/checks.js';
-import { LONG_TEXT_LENGTH, LongProposal } from './long-proposal.js';
+import { LONG_COMMAND_BYTES, LongCommandSteps } from './long-command.js';
 
 /** The proposal of a client. It keeps the command, so that the leader need not decode its own entry. */
 export interface Proposal extends WriteSource {
@@ -44,6 +45,7 @@ export class Proposals {
   readonly #ports: Pick<Ports, 'report' | 'audit'>;
   readonly #counters: ReplicaCounters;
   readonly #replies: Replies;
+  readonly #longBytes: number;
   #queuedEntries: EntryBody[] = [];
   /** Parallel to `#queuedEntries`: the client's proposal, or null for an entry of the leader itself. */
   #queuedProposals: (Proposal | null)[] = [];
@@ -52,11 +54,18 @@ export class Proposals {
   #openingSessionCount = 0;
   #hasMemberChange = false;
   #readOnlyChangeCount = 0;
-  /** It stays here until it is applied or has failed. */
-  #long: LongProposal<Proposal> | null = null;
+  #longCount = 0;
+  /** Raft gets the queue only after these steps. It is null unless a very long command is queued. */
+  #steps: LongCommandSteps | null = null;
   #bytes = 0;
 
-  constructor(ports: Pick<Ports, 'report' | 'audit'>, counters: ReplicaCounters, replies: Replies) {
+  constructor(
+    ports: Pick<Ports, 'report' | 'audit'>,
+    counters: ReplicaCounters,
+    replies: Replies,
+    longBytes = LONG_COMMAND_BYTES,
+  ) {
+    this.#longBytes = longBytes;
     this.#ports = ports;
     this.#counters = counters;
     this.#replies = replies;
@@ -66,24 +75,19 @@ export class Proposals {
     return this.#queuedEntries;
   }
 
-  /** The number of entries that are not in the log yet. */
-  get countBeforeLog(): number {
-    return this.#queuedEntries.length + this.#waitingLong.length;
+  /** Whether the queue waits for the steps of a very long command. */
+  get isHeld(): boolean {
+    return this.#steps !== null;
   }
 
-  /** The very long proposal, if it is not queued yet. The leader's own entries pass it meanwhile. */
-  get #waitingLong(): Proposal[] {
-    return this.#long?.isWaiting === true ? [this.#long.proposal] : [];
-  }
-
-  /** Whether a very long command is not applied yet. A second one would not be divided into steps. */
+  /** Whether a very long command is not applied yet. */
   get hasLongCommand(): boolean {
-    return this.#long !== null;
+    return this.#longCount > 0;
   }
 
   /** When `tick` is due, in ms. */
   get deadline(): number {
-    return this.#long?.deadline ?? Infinity;
+    return this.#steps?.deadline ?? Infinity;
   }
 
   /** The number of clients' proposals that are in the log and not applied yet. */
@@ -124,34 +128,40 @@ export class Proposals {
       return;
     }
 
-    const isLong = text.length > LONG_TEXT_LENGTH && this.#long === null;
+    const bytes = utf8Length(text);
+    const isLong = this.#isLong(bytes + PROPOSAL_OVERHEAD_BYTES);
     const problem = isLong ? null : checkText(command, text);
     if (problem !== null) {
       this.#refuse(source, problem);
       return;
     }
 
-    const proposal = this.#createProposal(command, source, address, text);
-    if (isLong) this.#long = new LongProposal(proposal, text);
-    else this.#queue(proposal, text);
-  }
-
-  #queue(proposal: Proposal, text: string): void {
-    this.#queuedProposals.push(proposal);
-    this.#queuedEntries.push({ kind: 'command', text });
+    if (isLong) this.#steps = new LongCommandSteps();
+    this.#queuedProposals.push(this.#createProposal(command, source, address, bytes));
+    this.#queuedEntries.push(commandBody(text, bytes));
   }
 
   /** Does the next step for a very long command, if one is due. */
   tick(now: number): void {
-    if (this.#long === null) return;
-    const { proposal, text } = this.#long;
-    const step = this.#long.tick(now);
-    if (step === 'queue') this.#queue(proposal, text);
+    const step = this.#steps?.tick(now);
+    if (step === 'release') this.#steps = null;
+    if (step === 'check') this.#queuedEntries.forEach((body, at) => this.#checkIfLong(body, at));
+  }
 
-    const problem = step === 'check' ? checkText(proposal.command, text) : null;
+  /** A no-op takes the place of a command that is refused. */
+  #checkIfLong(body: EntryBody, position: number): void {
+    const proposal = this.#queuedProposals[position];
+    if (!proposal || !this.#isLong(proposal.bytes) || body.kind !== 'command') return;
+    const problem = checkText(proposal.command, body.text);
     if (problem === null) return;
+    this.#queuedEntries[position] = { kind: 'no-op' };
+    this.#queuedProposals[position] = null;
     this.#subtractFromTotals(proposal);
     this.#refuse(proposal, problem);
+  }
+
+  #isLong(proposalBytes: number): boolean {
+    return proposalBytes > this.#longBytes;
   }
 
   /**
@@ -164,7 +174,7 @@ export class Proposals {
       this.#refuse(source, text);
       return null;
     }
-    this.#inLog.set(index, this.#createProposal(command, source, address, text));
+    this.#inLog.set(index, this.#createProposal(command, source, address, utf8Length(text)));
     return text;
   }
 
@@ -172,10 +182,11 @@ export class Proposals {
     command: Command,
     { connection, id, session, sequence }: WriteSource,
     address: string | undefined,
-    text: string,
+    textBytes: number,
   ): Proposal {
-    const bytes = text.length + PROPOSAL_OVERHEAD_BYTES;
+    const bytes = textBytes + PROPOSAL_OVERHEAD_BYTES;
     this.#bytes += bytes;
+    if (this.#isLong(bytes)) this.#longCount += 1;
     if (command.kind === 'open-session') this.#openingSessionCount += 1;
     if (isMemberChange(command)) this.#hasMemberChange = true;
     if (changesReadOnly(command)) this.#readOnlyChangeCount += 1;
@@ -192,9 +203,9 @@ export class Proposals {
   }
 
   /** Queues a command of the leader itself. If the command cannot be encoded, it is dropped. */
-  addOwnCommand(command: Command): void {
+  addOwnCommand(command: Command, position?: number): void {
     const text = checkedText(command);
-    if (typeof text === 'string') this.addOwn({ kind: 'command', text });
+    if (typeof text === 'string') this.addOwn(commandBody(text, utf8Length(text)), position);
     else this.#reportProblem(text);
   }
 
@@ -212,11 +223,7 @@ export class Proposals {
     const isSame = (other: WriteSource | null): boolean =>
       other?.session === session && other.sequence === sequence;
     if (session === 0) return false;
-    return (
-      this.#queuedProposals.some(isSame) ||
-      this.#inLog.some(isSame) ||
-      this.#waitingLong.some(isSame)
-    );
+    return this.#queuedProposals.some(isSame) || this.#inLog.some(isSame);
   }
 
   get(index: number): Proposal | undefined {
@@ -234,9 +241,8 @@ export class Proposals {
 
   /** Empties the queue, and returns the proposals of clients. The caller must answer them with `not-done`. */
   takeQueued(): Proposal[] {
-    const proposals = [...this.#queuedProposals, ...this.#waitingLong].filter(
-      (each) => each !== null,
-    );
+    const proposals = this.#queuedProposals.filter((each) => each !== null);
+    this.#steps = null;
     for (const proposal of proposals) this.#subtractFromTotals(proposal);
     this.#queuedEntries = [];
     this.#queuedProposals = [];
@@ -256,9 +262,8 @@ export class Proposals {
     }
   }
 
-  #subtractFromTotals(proposal: Proposal): void {
-    const { command, bytes, deadline } = proposal;
-    if (proposal === this.#long?.proposal) this.#long = null;
+  #subtractFromTotals({ command, bytes, deadline }: Proposal): void {
+    if (this.#isLong(bytes)) this.#longCount -= 1;
     this.#bytes -= bytes;
     if (deadline !== null) this.#deadlines.remove(deadline);
     if (command.kind === 'open-session') this.#openingSessionCount -= 1;
@@ -282,9 +287,7 @@ export class Proposals {
   }
 
   listRequests(): Proposal[] {
-    return [...this.#queuedProposals, ...this.#waitingLong, ...this.#inLog.values()].filter(
-      (each) => each !== null,
-    );
+    return [...this.#queuedProposals, ...this.#inLog.values()].filter((each) => each !== null);
   }
 
   checkInvariants(appliedIndex: number): void {
@@ -297,10 +300,8 @@ export class Proposals {
       check('no proposal waits for an applied entry', index > appliedIndex);
 
     const proposals = this.listRequests();
-    check(
-      'a long command is a proposal',
-      this.#long === null || proposals.includes(this.#long.proposal),
-    );
+    const long = proposals.filter(({ bytes }) => this.#isLong(bytes));
+    checkEqual('the long commands are counted', this.#longCount, long.length);
     const bytes = sumOf(proposals, (proposal) => proposal.bytes);
     const openings = proposals.filter(({ command }) => command.kind === 'open-session');
     const changes = proposals.filter(({ command }) => isMemberChange(command));

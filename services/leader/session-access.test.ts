@@ -2,7 +2,7 @@ import { Outcome, RequestKind, type Request } from '#core/envelope/frames.js';
 import { loggedRequestId } from '#core/diagnostics/request-id.js';
 import { encodeRequest } from '#library/session/encoded-request.js';
 import { LoneLeader } from '#services/node/testing/leader.js';
-import { LONG_TEXT_LENGTH, PAUSE_MS } from './long-proposal.js';
+import { LONG_COMMAND_BYTES, PAUSE_MS } from './long-command.js';
 
 const { write, keepAlive, closeSession, openSession } = RequestKind;
 const ADA = { caller: { certificate: 'ada' } };
@@ -175,10 +175,10 @@ test('a busy leader keeps a write without a user out of the log, unless an earli
 });
 
 test('an idle leader does not refuse the retry of a very long write that is not in the log yet', () => {
-  const limits = { requestBytesMax: 2 * LONG_TEXT_LENGTH, txnOperationsMax: 9 };
+  const limits = { requestBytesMax: 2 * LONG_COMMAND_BYTES, txnOperationsMax: 9 };
   const node = new LoneLeader(100, {}, 0, limits);
   node.addUsers('ada');
-  const attempt = { ...put(node.open(PROXY), 1, 'v'.repeat(LONG_TEXT_LENGTH)), ...PROXY };
+  const attempt = { ...put(node.open(PROXY), 1, 'v'.repeat(LONG_COMMAND_BYTES)), ...PROXY };
   const { revision } = node.store;
   node.send(write, { ...attempt, ...ADA });
   const replies = node.askAll(write, { ...attempt, caller: { token: 'ended' } });

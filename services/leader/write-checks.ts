@@ -98,7 +98,7 @@ export class WriteChecks {
     const lacksLogin = store.auth.enabled && !isLoggedIn(write.user);
     if (unapplied > 0 && !lacksLogin) return null;
 
-    // Even if all entries are applied, an earlier attempt may be on its way to the log (`long-proposal.ts`).
+    // Even if all entries are applied, an earlier attempt may be queued for the log.
     const refusal = store.authorizeWrite(write);
     return refusal !== null && this.#dependencies.proposals.hasAttempt(source) ? null : refusal;
   }

@@ -205,7 +205,6 @@ export class Writes {
   /** Call it if the node plans no immediate further event. */
   checkNoneIsReady(context: RequestContext): void {
     const rule = 'a node does not sleep while a write can continue';
-    check(rule, this.#dependencies.proposals.queued.length === 0);
     if (context.hasAppliedOwnTerm && !this.#isWindowFull(context))
       check(rule, this.deadline <= this.throttle.nextTurnAt);
   }

@@ -81,6 +81,8 @@ export interface ReplicaConfig {
   readonly cachedLogBytes?: number;
   /** The maximum size of the entries in one message, in bytes. By default, `Raft` chooses. */
   readonly batchBytesMax?: number;
+  /** The leader handles a longer command in steps. Default: `LONG_COMMAND_BYTES`. */
+  readonly longCommandBytes?: number | undefined;
   /** The size of one snapshot chunk that is sent to a follower, in bytes. Default: 256 KiB. */
   readonly chunkBytes?: number;
   /** The size at which the log begins a new segment, in bytes. By default, `Storage` chooses. */

@@ -132,6 +132,9 @@ function drawWith(seed: number, overrides: PlanOverrides): Plan {
     ...(overrides.kinds === undefined && drawEtcdClients(random, capacity)),
     ...(overrides.kinds === undefined && { adaptive: random.chance(0.6) }),
     ...(overrides.kinds === undefined && UNLESS_CHOSEN),
+    // The lowest limit also takes transactions and logins through the steps.
+    ...(overrides.kinds === undefined &&
+      seed % 4 === 1 && { longCommandBytes: seed % 3 === 0 ? 300 : 1_500 }),
     ...(overrides.kinds === undefined && {
       wallClockErrorMsMax: random.pick([0, 200, 3_000, 36_000_000]),
       stressesParallelReads: random.chance(0.5),

@@ -1,11 +1,11 @@
 import { asAdmitted } from '#core/admission/admission.js';
 import { emptyRequest, Outcome } from '#core/envelope/frames.js';
 import { encodeRequest } from '#library/session/encoded-request.js';
-import { LONG_TEXT_LENGTH } from '#services/leader/long-proposal.js';
+import { LONG_COMMAND_BYTES } from '#services/leader/long-command.js';
 import { OTHER_PROXY, PROXY, ScriptedCluster } from './testing/scripted-cluster.js';
 
 test('the leader appends a very long command after further ticks, and later writes wait for it', () => {
-  const limits = { requestBytesMax: 2 * LONG_TEXT_LENGTH, txnOperationsMax: 128 };
+  const limits = { requestBytesMax: 2 * LONG_COMMAND_BYTES, txnOperationsMax: 128 };
   const cluster = new ScriptedCluster({}, { limits });
   const short = encodeRequest('Put', { key: 'short', value: 'v' });
   cluster.send(PROXY, short);
@@ -13,7 +13,7 @@ test('the leader appends a very long command after further ticks, and later writ
   const [lastIndex, revision] = [leader.raft.lastIndex, leader.store.revision];
 
   // The proxies of this cluster have the default limit, so the request goes to the leader itself.
-  const long = encodeRequest('Put', { key: 'long', value: 'v'.repeat(LONG_TEXT_LENGTH) });
+  const long = encodeRequest('Put', { key: 'long', value: 'v'.repeat(LONG_COMMAND_BYTES) });
   const requests = asAdmitted([{ ...emptyRequest(1_000, long.kind), ...long }]);
   leader.handle({ type: 'requests', connection: OTHER_PROXY, isProxy: true, requests }, 0);
 

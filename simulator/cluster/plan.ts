@@ -32,6 +32,8 @@ export interface Plan {
   readonly adaptive?: boolean;
   /** Leaders begin epochs and record times. Absent: ids are log indexes, which keeps lessons and traces short. */
   readonly hasEpochs?: boolean;
+  /** The leader handles a longer command in steps, as it does for one of many MiB. */
+  readonly longCommandBytes?: number;
   /** See `RaftConfig`. */
   readonly hintPauses?: number;
   readonly conditions: NetworkConditions;

@@ -88,6 +88,7 @@ export const SOMETIMES: readonly string[] = [
   'leader change with writes in flight',
   'log cut after a partition',
   'log let go for its bytes',
+  'long command in steps',
   'membership: add done',
   'membership: remove done',
   'membership: renew done',

@@ -89,6 +89,11 @@ export class Monitor {
     return this.#dependencies.driver.leader?.load.countInLog ?? 0;
   }
 
+  /** Whether this leader is between the steps of a very long command. */
+  get isHoldingBatch(): boolean {
+    return this.#dependencies.driver.leader?.load.isHeld === true;
+  }
+
   /** `gapMs` is the time since the last event. */
   reportPause(gapMs: number): void {
     if (gapMs <= PAUSE_MS_MIN) return;

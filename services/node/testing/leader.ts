@@ -185,6 +185,7 @@ export class LoneLeader {
 
   #commit(): void {
     const { proposals } = this.parts;
+    if (proposals.isHeld) return;
     const bodies = proposals.queued;
     proposals.onAppended(this.store.appliedIndex + 1);
     for (const body of bodies) {

@@ -36,8 +36,8 @@ export interface ClockWatch {
 
 interface Leader {
   lastIndex: number;
-  /** The wall clock at this leader's last event. */
-  lastClockMs: number;
+  /** The wall clock at this leader's last event, and at the earlier ones while a long command holds its queue. */
+  lastClocksMs: readonly number[];
   /**
    * The wall clocks at which this leader may have made each entry that is not committed yet. A write that leaves the
    * throttle gets its time in one event, and is appended in the next one.
@@ -87,7 +87,7 @@ export class KeyDeadlines {
   }
 
   /** Call it after each event of a node, and before `committed`. */
-  stepped({ raft, store, failure, clock }: Replica, clockMs: number, now: number): void {
+  stepped({ raft, store, failure, clock, monitor }: Replica, clockMs: number, now: number): void {
     const hasLed = this.#leading.delete(raft);
     // A leader in doubt has no time, and lets no call see a key with a deadline.
     if ((hasLed || raft.role === 'leader') && !clock.isInDoubt)
@@ -101,16 +101,16 @@ export class KeyDeadlines {
     if (leader === undefined) {
       leader = {
         lastIndex,
-        lastClockMs: clockMs,
+        lastClocksMs: [],
         madeAt: new Map(),
         round,
         roundsDue: new Map(),
       };
       this.#leadersByTerm.set(term, leader);
     }
-    while (leader.lastIndex < lastIndex)
-      leader.madeAt.set(++leader.lastIndex, [clockMs, leader.lastClockMs]);
-    leader.lastClockMs = clockMs;
+    const clocksMs = [clockMs, ...leader.lastClocksMs];
+    while (leader.lastIndex < lastIndex) leader.madeAt.set(++leader.lastIndex, clocksMs);
+    leader.lastClocksMs = monitor.isHoldingBatch ? clocksMs : [clockMs];
     const isPaused = store.isReadOnly || clock.isInDoubt;
     const mayPropose = failure === null && raft.transferTarget === null && !isPaused;
     leader.round.earliestClockMs = mayPropose ? Math.min(leader.round.earliestClockMs, clockMs) : 0;

@@ -111,6 +111,7 @@ export function replicaConfigOf(
     trailingBytes: plan.trailingBytes,
     // With small slices, a follower that is a little behind gets lines from the leader's disk.
     ...(plan.sliceUnits < 100 && { cachedLogBytes: 2_000 }),
+    longCommandBytes: plan.longCommandBytes,
     chunkBytes: plan.chunkBytes,
     segmentBytes: plan.segmentBytes,
     batchBytesMax: plan.batchBytesMax,

@@ -467,6 +467,7 @@ export class SimulatedNode extends Process implements PeersOwner {
   private afterStep(): void {
     const { replica } = this;
     if (replica === null) return;
+    if (replica.monitor.isHoldingBatch) this.world.count('long command in steps');
     if (replica.store.isApplying) this.world.count('entry applied in several events');
     // Messages do not postpone the end of the slice, or they would keep the timers from ever firing.
     if (replica.work.applied > 0 && isReplaying(replica) && this.clock >= this.sliceEndsAt)

@@ -40,6 +40,14 @@ export const NODE_EDITS: readonly Edit[] = [
     course: CALM,
   },
   {
+    name: 'a long command continues only when something else wakes the leader',
+    file: 'services/leader/leader.ts',
+    right: ', passwords.deadline, proposals.deadline);',
+    wrong: ', passwords.deadline);',
+    symptom: 'a leader wakes for the deadlines of its parts',
+    course: { ...CALM, fixed: { ...SMALL, largeValueBytes: 2_000, longCommandBytes: 1_500 } },
+  },
+  {
     name: 'a snapshot continues only when something else wakes the node',
     file: 'services/node/replica.ts',
     right: 'this.#snapshots.deadline,',

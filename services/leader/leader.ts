@@ -122,8 +122,8 @@ export class Leader implements LeaderForReads {
   }
 
   /**
-   * Returns the next event for Raft, or null. The node must pass on all events after each call of `tick`, `closeBatch`
-   * and `advance`, because they were decided for Raft's present state. Those of requests can wait for the end of the event.
+   * Returns the next event for Raft, or null. The node must pass on all events right after `tick`, `closeBatch` and
+   * `advance`, because they fit only Raft's present state. It must also do so before it sleeps.
    */
   takeEvent(): RaftEvent | null {
     return this.#parts.outbox.shift() ?? null;

@@ -100,7 +100,7 @@ export class MemberChanges {
     return Array.from(this.#waiting, ({ source }) => source);
   }
 
-  /** Answers or proposes the changes whose turn has come. `hasAppliedOwnTerm`: the entries of earlier terms are applied. */
+  /** Answers or proposes the changes whose turn has come. `hasAppliedOwnTerm`: earlier terms are applied. */
   advance(hasAppliedOwnTerm: boolean, now: number): void {
     for (const waiting of this.#waiting) {
       if (now >= waiting.expiresAt) {

@@ -278,8 +278,8 @@ export function readEntry(cursor: LineCursor): Entry | string {
 }
 
 /**
- * Parses `{"index":12,"term":2,<body>` in text [start, end), which has `extraBytes` more bytes than characters. A string
- * result says why the line is invalid.
+ * Parses `{"index":12,"term":2,<body>` in text [start, end), which has `extraBytes` more bytes than characters. A
+ * string result says why the line is invalid.
  */
 function parseEntry(text: string, start: number, end: number, extraBytes: number): Entry | string {
   if (!text.startsWith(INDEX_KEY, start)) return 'it does not begin with {"index":';

@@ -80,6 +80,29 @@ test.each([
     'up --type t2.micro',
   ],
   [
+    'an account that is not activated',
+    refusal(
+      'OptInRequired',
+      'DescribeVpcs',
+      'You are not authorized to use the requested service.',
+    ),
+    'Finish the sign-up',
+  ],
+  [
+    'a stack of such an account',
+    'Group: You are not subscribed to this service. (Service: Ec2, Status Code: 401)',
+    'Finish the sign-up',
+  ],
+  [
+    'an account that is not verified',
+    refusal(
+      'Blocked',
+      'RunInstances',
+      'This account is currently blocked and not recognized as a valid account.',
+    ),
+    'Support Center',
+  ],
+  [
     'too many calls',
     refusal('RequestLimitExceeded', 'RunInstances', 'Request limit exceeded.'),
     'again later',

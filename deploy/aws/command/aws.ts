@@ -24,6 +24,17 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
     'AWS does not accept your credentials. Renew them; an account for a course gives new ones each time that you start its lab. ' +
       'Also check that this region is enabled.',
   ],
+  // The events of a stack have only the text of an error, and not its code.
+  [
+    /OptInRequired|SubscriptionRequired|needs a subscription|not subscribed to this service/,
+    'AWS has not activated your account for this service or region yet. Finish the sign-up in the AWS console, with a payment method and a plan. ' +
+      'The activation can take a day. Then run the same command again.',
+  ],
+  [
+    /\(Blocked\)|account is currently blocked/,
+    'AWS lets your account launch no instance until it has verified you. Look for its email, or open a case of the kind "Account and billing" ' +
+      `in the AWS Support Center. Then run the same command again, or give up with \`${COMMAND} down\`.`,
+  ],
   [
     /service control policy/,
     `A policy of your account forbids this, probably in this region. ${ALLOWED_REGION} Otherwise, ask the account's administrator.`,

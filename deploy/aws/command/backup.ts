@@ -1,7 +1,8 @@
 /** `backup`, and the state of the archive. */
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
+import { parse } from 'dotenv';
 import { shellQuote } from '#core/text/shell-quote.js';
 import { AtomicFile } from '#runtime/lifecycle/atomic-file.js';
 import type { Cluster } from './cluster.js';
@@ -65,16 +66,26 @@ export async function checkArchive(
   const { grade = 'bad', seen = '' } = findings.find(({ what }) => what === 'archive') ?? {};
   // `doctor` trusts the last report for a quarter of an hour, so a new failure shows only on the archiver's host.
   const isFailing = service.status !== 0 || log.out.includes('(next attempt in');
-  if (!isFailing && grade !== 'bad' && seen.startsWith('it was up to date'))
-    return { works: true, text: `The archive ${plan.archive} works: ${seen}.` };
   const file =
     plan.archiveEnv !== undefined && existsSync(plan.archiveEnv)
       ? plan.archiveEnv
       : join(folder, FILES.archiveEnv);
+  const expiry = describeExpiry(file);
+  if (!isFailing && grade !== 'bad' && seen.startsWith('it was up to date'))
+    return { works: true, text: `The archive ${plan.archive} works: ${seen}.${expiry}` };
   const text =
     `The archive ${plan.archive} has stopped. The archiver is ${service.out.trim()}, and its log ends with:\n  ${log.out.trim()}\n` +
-    `Check the keys in ${file}. If the cluster has users, add the line RELEVO_USER=root:PASSWORD. Then run: ${COMMAND} up`;
+    `Check the keys in ${file}. If the cluster has users, add the line RELEVO_USER=root:PASSWORD. Then run: ${COMMAND} up${expiry}`;
   return { works: false, text };
+}
+
+/** Returns a further line if the keys in this file belong to a session, and otherwise ''. */
+export function describeExpiry(file: string): string {
+  if (!existsSync(file) || !parse(readFileSync(file))['AWS_SESSION_TOKEN']) return '';
+  return (
+    `\nThe keys in ${file} are temporary, and the archive stops when they end, as at the end of a Learner Lab. ` +
+    `After each new session, write its keys and its AWS_SESSION_TOKEN there, and run: ${COMMAND} up`
+  );
 }
 
 /** Starts the archiver if it does not run. Rejects with a `Failure` unless the archive soon works. */

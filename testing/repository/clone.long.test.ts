@@ -88,11 +88,12 @@ test('after changes and a failed build, the output is that of a first build', ()
   expect(updated).toEqual(hashesOfOutput());
 });
 
-test('an installation with --install-links fails, and names the right command', () => {
+test('an installation of a built clone with --install-links fails, and names the right command', () => {
   // Without the dependencies, npm needs no registry.
   const cwd = join(project, 'repository');
   const { version, scripts } = packageJson();
-  cpSync(at('tools/build'), join(cwd, 'tools/build'), { recursive: true });
+  for (const path of ['tools/build', 'dist/.stamp'])
+    cpSync(at(path), join(cwd, path), { recursive: true });
   writeFileSync(
     join(cwd, 'package.json'),
     JSON.stringify({ name: 'relevo', type: 'module', version, scripts }),
@@ -118,4 +119,34 @@ test('a project that installs the folder gets import, require and types, also of
   ).toEqual({ status: 0, output: '' });
   for (const name of ['app.mjs', 'app.cjs'])
     expect(runNode(project, name).output).toBe('7 function function\n');
+  for (const name of ['relevo-node', 'relevo-proxy'])
+    expect(runNode(project, `node_modules/.bin/${name}`, '--help').output).toContain('--nodes');
 });
+
+test('the entries of the repository declare each name of the library', () => {
+  for (const name of ['index', 'testing']) {
+    const declared = textOf(`tools/package/entries/${name}.cjs`).match(/(?<=^exports\.)\w+/gm);
+    const keys = `Object.keys(require('./dist/lib/api/${name}.cjs')).join()`;
+    expect(runNode(ROOT, '--print', keys).output).toBe(`${declared?.join()}\n`);
+  }
+});
+
+test(
+  'a clone without a build cannot be published, and npm pack builds it, as pnpm and Yarn need',
+  () => {
+    const fresh = copyRepository(repositoryFiles());
+    try {
+      const run = (command: string) =>
+        npm(fresh, command, '--dry-run', '--no-ignore-scripts', '--json');
+      npm(fresh, 'run', 'prepare');
+      expect(existsSync(join(fresh, 'dist'))).toBe(false);
+      expect(() => run('publish')).toThrow('Use this command instead: npm run package');
+      const packed = run('pack');
+      for (const file of ['lib/api/index.cjs', 'lib/api/index.d.cts', 'lib/bin/command.mjs'])
+        expect(packed).toContain(`"dist/${file}"`);
+    } finally {
+      rmSync(fresh, { recursive: true });
+    }
+  },
+  TIMEOUT_MS,
+);

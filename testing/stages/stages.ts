@@ -174,7 +174,7 @@ const FAULTS = [
 
 const INSTALLATION = [
   needing('zsh', stage('zip', `${FROM_ZIP} --with-tests`)),
-  jest('install', '', INSTALL_TEST),
+  jest('install', FULL_SIZE, INSTALL_TEST),
   stage('smoke', 'npm run -s start -- --smoke --tls'),
   stage('scenarios', 'npm run -s scenario -- --fast --brief --all'),
   program('backup-check', '--cluster 64 --file 640 --log 192'),

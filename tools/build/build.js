@@ -1,5 +1,6 @@
 // Writes dist/ with esbuild, when setup.js asks for it. It only removes the types; `npm run typecheck` checks them.
 import { readFileSync } from 'node:fs';
+import { basename } from 'node:path';
 import process from 'node:process';
 import { buildDashboard } from '../../dashboard/build.js';
 import {
@@ -7,6 +8,7 @@ import {
   COMMAND_OPTIONS,
   COMMONJS_OPTIONS,
   LARGE_PACKAGES,
+  LAUNCHERS,
   PARTS,
   PROGRAM_OPTIONS,
 } from '../package/bundle.js';
@@ -20,6 +22,9 @@ const SERVICES = [
 ];
 /** These only start the bundle of the command. Each is one file, which loads faster than several. */
 const STARTERS = ['tools/command/main.ts', 'services/client/main.ts'];
+
+/** The launchers look for these programs beside themselves, as in the package. */
+const LAUNCHED = ['tools/command', 'services/client', 'services/follower', 'services/proxy'];
 
 /** Brings dist/ up to date. `withTypes` adds the library's types, which need TypeScript. */
 export async function buildAll({ withTypes }) {
@@ -52,6 +57,9 @@ export async function buildAll({ withTypes }) {
 
   // For projects that link to this clone. CommonJS serves both `import` and `require`.
   await output.bundle({ ...COMMONJS_OPTIONS, outdir: 'dist/lib/api' });
+  for (const [from, to] of LAUNCHERS) output.write(`dist/${to}`, readFileSync(from));
+  for (const folder of LAUNCHED)
+    output.write(`dist/lib/bin/${basename(folder)}.mjs`, `import '../../${folder}/main.js';\n`);
   if (withTypes) await output.step('types', () => writeTypes(output));
 
   await buildDashboard(output);

@@ -107,8 +107,9 @@ function install() {
     withDev ? '--include=dev' : '--omit=dev',
     ...(withTypes() && !withDev ? ['--save-prod', ...TYPE_PACKAGES.map(withVersion)] : []),
     '--no-save',
-    // `npm install --global FOLDER` passes its flag on to this script.
+    // `npm install --global FOLDER` and `npm pack --dry-run` pass their flags on to this script.
     '--no-global',
+    '--no-dry-run',
     '--ignore-scripts',
     '--no-engine-strict',
     '--no-audit',

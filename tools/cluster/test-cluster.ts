@@ -107,6 +107,8 @@ const checkOptions = object<TestClusterOptions>({
 export async function startCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const problem = checkOptions(options);
   if (problem !== null) throw new TypeError(`startCluster(options): options${problem}`);
+  // The nodes would run in the same program as the test.
+  if ('bun' in process.versions) throw new Error('startCluster needs Node.js; run this with node');
   const { nodes = 1, settings = {} } = options;
   const supervisor = new Supervisor();
   const stop = (): Promise<void> => supervisor.stop();

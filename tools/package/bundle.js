@@ -103,6 +103,15 @@ export const BUNDLED_PROTOS = [
   ['node_modules/@grpc/reflection/build/proto/grpc', 'proto/grpc'],
 ];
 
+/** The scripts that start the bundles, and where the package has them. */
+export const LAUNCHERS = [
+  ['tools/package/relevo.js', 'lib/bin/relevo.mjs'],
+  ['tools/package/relevo-node.js', 'lib/bin/relevo-node.mjs'],
+  ['tools/package/relevo-proxy.js', 'lib/bin/relevo-proxy.mjs'],
+  ['tools/package/launch.js', 'lib/bin/launch.js'],
+  ['tools/package/plug-and-play.js', 'lib/bin/plug-and-play.js'],
+];
+
 /**
  * The dependencies of the package. The library shares grpc-js with its application.
  * It has copies of the few other files that it needs.

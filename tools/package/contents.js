@@ -4,16 +4,14 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
-import { BUNDLED_PROTOS, LIBRARY_IMPORTS, bundlePackage } from './bundle.js';
+import { BUNDLED_PROTOS, LAUNCHERS, LIBRARY_IMPORTS, bundlePackage } from './bundle.js';
 
-/** Returns each file as { name, data }. It needs a current build. `types` adds the library's types. */
+/** Returns each file as { name, data }. It needs a current dist/site. `types` adds the library's types. */
 export async function packageContents({ types }) {
   return [
     ...(types ? await declarations() : []),
     ...(await bundlePackage()),
-    file('tools/package/relevo-node.js', 'lib/bin/relevo-node.mjs'),
-    file('tools/package/relevo-proxy.js', 'lib/bin/relevo-proxy.mjs'),
-    file('tools/package/launch.js', 'lib/bin/launch.js'),
+    ...LAUNCHERS.map(([from, to]) => file(from, to)),
     // The threads that check passwords load it by its name (services/leader/process/password-threads.ts).
     file('node_modules/bcryptjs/umd/index.js', 'lib/node_modules/bcryptjs/index.js'),
     { name: 'package.json', data: `${JSON.stringify(manifest(), null, 2)}\n` },

@@ -3,6 +3,10 @@
 import process from 'node:process';
 
 export async function launch(bundle) {
+  if (process.versions.pnp !== undefined) {
+    const { leavePlugAndPlay } = await import('./plug-and-play.js');
+    await leavePlugAndPlay({ passesHooksOn: false });
+  }
   const { execPath, execArgv, argv, env, platform, channel, permission } = process;
   const hasFlag = /semi.space/.test(`${execArgv.join(' ')} ${env.NODE_OPTIONS}`);
   // execve closes inherited descriptors: the IPC channel of a process manager, or a key that is given as /dev/fd/5.

@@ -5,16 +5,13 @@ import { existsSync } from 'node:fs';
 import process from 'node:process';
 
 const fromRoot = (path) => new URL(`../../../${path}`, import.meta.url);
-const program = ['dist/tools/command/main.js', 'dist/lib/bin/command.mjs']
-  .map(fromRoot)
-  .find(existsSync);
+// A clone starts sooner without the launcher, which only Yarn's Plug'n'Play needs.
+const shortcut = process.versions.pnp === undefined ? ['dist/tools/command/main.js'] : [];
+const program = [...shortcut, 'dist/lib/bin/relevo.mjs'].map(fromRoot).find(existsSync);
 if (program !== undefined) {
   await import(program.href);
 } else {
-  process.stderr.write(
-    existsSync(fromRoot('tools/build'))
-      ? 'relevo is not built yet; run "npm run client" once, or "npm run build".\n'
-      : 'This package of relevo is empty, because npm did not run its script "prepare"; install it again without --ignore-scripts, or use the file of "npm run package".\n',
-  );
+  const { UNBUILT } = await import(fromRoot('tools/package/entries/unbuilt.cjs').href);
+  console.error(UNBUILT);
   process.exitCode = 2;
 }

@@ -369,7 +369,7 @@ describe('the package', () => {
     expect(Object.keys(dependencies)).toEqual(['@grpc/grpc-js']);
   });
 
-  test.each(['pack', 'publish'])('npm %s in a clone names the right command', (command) => {
+  test.each(['pack', 'publish'])('npm %s in a built clone names the right command', (command) => {
     expect(() => npm(ROOT, command, '--dry-run', '--no-ignore-scripts')).toThrow(
       /^Use this command instead: npm run package$/m,
     );

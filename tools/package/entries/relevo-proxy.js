@@ -1,0 +1,5 @@
+#!/usr/bin/env node
+// The command `relevo-proxy` of a clone, or of an installation from a git URL.
+import { runBuilt } from './run-built.js';
+
+await runBuilt('relevo-proxy.mjs');

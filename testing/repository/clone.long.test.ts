@@ -3,6 +3,7 @@ import {
   appendFileSync,
   cpSync,
   existsSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -101,6 +102,25 @@ test('an installation of a built clone with --install-links fails, and names the
   expect(() => npm(project, 'install', '--no-ignore-scripts', '--install-links', cwd)).toThrow(
     'run in the clone: npm run package',
   );
+});
+
+test('a link to a clone without a build gets the ordinary build, which is not repeated', () => {
+  const [cwd, user] = [join(project, 'unbuilt'), join(project, 'user')];
+  const { version, scripts } = packageJson();
+  cpSync(at('tools/build'), join(cwd, 'tools/build'), { recursive: true });
+  writeFileSync(
+    join(cwd, 'package.json'),
+    JSON.stringify({ name: 'relevo', type: 'module', version, scripts }),
+  );
+  // The first test shows that setup.js leaves a current build alone.
+  writeFileSync(
+    join(cwd, 'tools/build/setup.js'),
+    "(await import('node:fs')).writeFileSync('flags', process.argv.slice(2).join(' '));",
+  );
+  mkdirSync(user);
+  writeFileSync(join(user, 'package.json'), '{}');
+  npm(user, 'install', '--offline', '--no-ignore-scripts', cwd);
+  expect(readFileSync(join(cwd, 'flags'), 'utf8')).toBe('--types');
 });
 
 test('a project that installs the folder gets import, require and types, also of later changes', () => {

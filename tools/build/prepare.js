@@ -1,6 +1,7 @@
 // The scripts `prepare` and `prepack`. For a git URL, each package manager runs one of them in a new copy of the
 // repository, and then installs its dist/. The copy looks like a user's new clone, so one rule serves both: a folder
 // without a build gets the files of `npm run package`. A build is never replaced, because a cluster may run from it.
+// npm runs `prepare` of a linked clone at each installation in the project, so that clone gets an ordinary build.
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,15 +12,16 @@ import { BUILD } from './sources.js';
 const NOT_BUILT = 'Relevo could not be built.';
 const { env } = process;
 const isPacking = process.argv.includes('--pack');
+// Only npm sets this variable. It is an absolute path if npm will copy the folder.
+const { npm_package_resolved: resolved = '' } = env;
+const isLinkedByNpm = !isPacking && resolved !== '' && !isAbsolute(resolved);
 
 if (isPacking || isForOtherProject()) {
   if (isInPackages('.')) buildElsewhere();
-  else if (!existsSync(BUILD.stampFile))
+  else if (!isLinkedByNpm && !existsSync(BUILD.stampFile))
     await buildPackage().catch((error) => failWithAdvice(`${error.message}\n${NOT_BUILT}`));
   else if (isPacking) fail('Use this command instead: npm run package');
-  // For a link, npm gives a `file:` URL here.
-  else if (isAbsolute(env.npm_package_resolved ?? ''))
-    failWithAdvice('Relevo cannot be installed with --install-links.');
+  else if (isAbsolute(resolved)) failWithAdvice('Relevo cannot be installed with --install-links.');
   else run('.', 'tools/build/setup.js', '--types');
 }
 

@@ -2,7 +2,7 @@ import { formatRows, type Measured } from './report.js';
 
 const rounds = (rates: number[], failed = 0) => rates.map((rate) => ({ rate, cpuUs: 50, failed }));
 
-test('the table has multiples of etcd, their geometric mean over the served rows, and the failures', () => {
+test('the table has multiples of etcd, their mean and median over the served rows, and the failures', () => {
   const rows: Measured[] = [
     [
       'put',
@@ -27,5 +27,6 @@ test('the table has multiples of etcd, their geometric mean over the served rows
     '| put | 150 | 8.00 | 0.50 | 50.0 | 50.0 | 50.0 | etcd: 2 |',
     '| get | 100 | 0.50 | | 50.0 | 50.0 | | |',
     '| **geometric mean** | | 2.00 | 0.50 | | | | |',
+    '| **median** | | 4.25 | 0.50 | | | | |',
   ]);
 });

@@ -20,9 +20,16 @@ export function formatRows(names: readonly string[], rows: readonly Measured[]):
     ...names.map((name) => `${name}, processor µs`),
     'failed',
   ];
-  const means = others.map((name) =>
-    geometricMean(rows.map(([, samples]) => multiple(samples, name))),
-  );
+  /** Leaves out the rows that have no multiple. */
+  const summary = (title: string, summarize: (values: number[]) => number): string[] => [
+    `**${title}**`,
+    '',
+    ...others
+      .map((name) => rows.map(([, samples]) => multiple(samples, name)).filter(Number.isFinite))
+      .map((multiples) => formatMultiple(summarize(multiples))),
+    ...names.map(() => ''),
+    '',
+  ];
   return formatTable([
     header,
     header.map((_, at) => (at === 0 ? '---' : '--:')),
@@ -33,7 +40,8 @@ export function formatRows(names: readonly string[], rows: readonly Measured[]):
       ...names.map((name) => median(samples, name, 'cpuUs')),
       describeFailures(samples),
     ]),
-    ['**geometric mean**', '', ...means.map(formatMultiple), ...names.map(() => ''), ''],
+    summary('geometric mean', geometricMean),
+    summary('median', (multiples) => quartiles(multiples).median),
   ]);
 }
 
@@ -44,10 +52,8 @@ const valuesOf = (samples: RowSamples, name: string, field: Field): number[] =>
 
 const formatMultiple = (value: number): string => (Number.isFinite(value) ? value.toFixed(2) : '');
 
-/** Leaves out the rows that have no multiple. */
 function geometricMean(values: readonly number[]): number {
-  const known = values.filter(Number.isFinite);
-  return Math.exp(known.reduce((sum, value) => sum + Math.log(value), 0) / known.length);
+  return Math.exp(values.reduce((sum, value) => sum + Math.log(value), 0) / values.length);
 }
 
 function describeFailures(samples: RowSamples): string {

@@ -100,7 +100,9 @@ export class Output {
   /** Removes all other files from dist/, and records the build as complete. */
   finish() {
     for (const file of filesIn('dist').filter((each) => !this.#kept.has(each))) {
-      if (!isChunk(file) || Date.now() - statSync(file).mtimeMs > OLD_CHUNK_MS_MAX)
+      // A command may rename the temporary file of its cache meanwhile.
+      const changedMs = statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+      if (!isChunk(file) || Date.now() - changedMs > OLD_CHUNK_MS_MAX)
         rmSync(file, { force: true });
     }
     this.write(STEPS_FILE, JSON.stringify(this.#steps));

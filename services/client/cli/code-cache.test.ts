@@ -52,9 +52,11 @@ test.each([
   expect(readFileSync(cacheFile()).equals(damaged)).toBe(false);
 });
 
-test('only the owner of the code has a cache', () => {
+test('only the owner of the code writes a cache, and everybody may read it', () => {
   expect(run(owner + 1)).toBe('apple');
   expect(readdirSync(folder)).toEqual(['program.cjs']);
+  run();
+  expect(statSync(cacheFile()).mode & 0o044).toBe(0o044 & ~process.umask());
 });
 
 test('the program runs if the cache cannot be written', () => {

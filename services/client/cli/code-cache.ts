@@ -19,7 +19,7 @@ export interface CachedModule {
 }
 
 /**
- * The cache is beside the code, because in /tmp another user could plant code. Only the owner of the code has one:
+ * The cache is beside the code, because in /tmp another user could plant code. Only the owner of the code writes it:
  * after `sudo`, files of root would stop the owner's next build. Windows has no `user`.
  */
 export function loadCached(file: string, user: number | undefined): CachedModule {
@@ -30,7 +30,7 @@ export function loadCached(file: string, user: number | undefined): CachedModule
   // V8 compares only the length of the source, and would crash on a damaged cache.
   const hash = (data: Buffer): Buffer => createHash('sha1').update(source).update(data).digest();
 
-  const saved = isOwner ? attempt(() => readFileSync(cache)) : undefined;
+  const saved = attempt(() => readFileSync(cache));
   const data = saved?.subarray(HASH_BYTES);
   const isValid = data !== undefined && saved?.subarray(0, HASH_BYTES).equals(hash(data)) === true;
   const script = new Script(
@@ -50,7 +50,7 @@ export function loadCached(file: string, user: number | undefined): CachedModule
 
   function save(): void {
     mkdirSync(dirname(cache), { recursive: true });
-    const target = new AtomicFile(cache);
+    const target = new AtomicFile(cache, { mode: 0o644 });
     const code = script.createCachedData();
     target.write(Buffer.concat([hash(code), code]));
     target.commit();

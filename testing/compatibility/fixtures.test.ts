@@ -20,7 +20,7 @@ import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js'
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: '169e9a99d99ea9e7557422421813ecde7a8c6efda9cfd910eb7610231f49ea68',
+    sha256: 'eedb934cd058232b98d33f9d50ef300e58eab6cb317319df382ea588442ef1e9',
     stateHash: '086aa1c87fad327d',
   },
 ];

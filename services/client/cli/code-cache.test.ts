@@ -56,7 +56,7 @@ test('only the owner of the code writes a cache, and everybody may read it', () 
   expect(run(owner + 1)).toBe('apple');
   expect(readdirSync(folder)).toEqual(['program.cjs']);
   run();
-  expect(statSync(cacheFile()).mode & 0o044).toBe(0o044 & ~process.umask());
+  expect(statSync(cacheFile()).mode & 0o044).toBe(statSync(file).mode & 0o044);
 });
 
 test('the program runs if the cache cannot be written', () => {

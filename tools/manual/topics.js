@@ -4,7 +4,7 @@ export const TOPICS = {
   Relevo: {
     Relevo: 'overview introduction purpose, why a proxy, guarantees',
     'Try it': 'quick start, first example, demo of a failover',
-    'Relevo or etcd?':
+    'Relevo, etcd or Consul?':
       'comparison, alternative to Redis, Consul or ZooKeeper, use cases, production',
   },
   'Getting started': {

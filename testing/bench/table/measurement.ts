@@ -87,19 +87,23 @@ async function measureRow(
   systems: readonly [string, System][],
   plan: TablePlan,
 ): Promise<RowSamples> {
-  const subjects = systems.map(([, system]) => ({
-    system,
-    callers: startCallers(row, system, plan),
-  }));
+  const subjects = systems.map(([name, system]) => {
+    const callers = startCallers(row, system, plan);
+    const run = (rampMs: number, measureMs: number): Promise<LoadResult> =>
+      callers.run(rampMs, measureMs).catch((cause: Error) => {
+        throw new Error(`row ${row.name}, system ${name}: ${cause.message}`, { cause });
+      });
+    return { system, callers, run };
+  });
   try {
-    for (const { system, callers } of subjects) {
+    for (const { system, run } of subjects) {
       if (!isOverHttp(row)) await administer(system, 'clear', 'root', plan);
-      await callers.run(0, ROW_WARM_UP_MS);
+      await run(0, ROW_WARM_UP_MS);
       await waitUntilIdle(system);
     }
-    const samples = await takeTurns(subjects, plan.rounds, async ({ system, callers }) => {
+    const samples = await takeTurns(subjects, plan.rounds, async ({ system, run }) => {
       const cpuUs = startCpuClock(processesOf(system));
-      const { operations, rate, medianMs = NaN, failed } = await callers.run(RAMP_MS, plan.turnMs);
+      const { operations, rate, medianMs = NaN, failed } = await run(RAMP_MS, plan.turnMs);
       await waitUntilIdle(system);
       // Most of a turn with polls passes while they are opened.
       const perSecond = row.load.kind === 'polls' ? 1_000 / medianMs : rate;

@@ -195,6 +195,8 @@ export class LogScanner {
 
     this.scan.base = after;
     this.scan.last = after;
+    // The discarded log may have been longer, and its notes confirm no entry of this one.
+    this.scan.synced = 0;
     this.scan.superseded = this.#fileNumber;
     this.scan.segments = [];
     this.#collector?.clear();

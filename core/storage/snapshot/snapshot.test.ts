@@ -323,6 +323,28 @@ test('rules 32, 34: whatever a crash leaves of an installation is the old state 
   expect(Math.min(installed, before)).toBeGreaterThan(0);
 });
 
+test('the notes of a replaced log confirm no entry of the new one', () => {
+  const target = new StorageHarness(2, { segmentBytes: 8192 });
+  target.start();
+  target.storage.append(commands(1, 14, 7));
+  target.settle();
+  const replaced = target.file(segmentPath(1)).slice();
+  transfer(withSnapshot(1), target, 100_000);
+  target.kill();
+  // The power has failed before the removal of the old segment was synced.
+  target.disk.setFile(segmentPath(1), replaced);
+
+  expect(target.start()).toMatchObject({ base: { index: 10 }, entries: [] });
+  target.storage.append(commands(11, 2, 8));
+  target.settle();
+  target.kill();
+
+  // Only a note of its own shows that a later fault in entry 11 is damage, and not a torn write.
+  const damaged = target.text(segmentPath(11)).replace('v8.11', 'v8.00');
+  target.disk.setFile(segmentPath(11), new TextEncoder().encode(damaged));
+  expect(target.recover()).toMatchObject({ code: 'damaged' });
+});
+
 test('a newer snapshot removes the older one, but not while it is being read', () => {
   const bench = withSnapshot(1);
   const marker = { index: logIndex(13), term: term(1), membership: MEMBERSHIP };

@@ -414,7 +414,9 @@ export class SimulatedProxy extends Process {
     const before = event.type === 'node-replies' ? router.view() : null;
     router.handle(event, this.clock);
     if (before !== null) this.countReads(before, router.view());
-    checkRouting(this.name, this.router.work, event.type === 'client-requests');
+    const replies = event.type === 'node-replies' ? event.replies : [];
+    const replyBytes = Math.max(0, ...replies.map(({ payload }) => payload.length));
+    checkRouting(this.name, this.router.work, event.type === 'client-requests', replyBytes);
   }
 
   private observeReplies(replies: readonly Reply[], memory: ClientMemory): void {

@@ -19,10 +19,12 @@ const BYTES_MAX = 3 * MESSAGE_BYTES_MAX;
 /** Requests that have waited in the fair queue arrive together: a share, which its last request may exceed. */
 const ADMITTED_BYTES_MAX = BYTES_MAX + 2 * SHARE_BYTES;
 
+/** `replyBytes` is the size of the event's longest reply. That of a transaction may exceed a message, and has no parts. */
 export function checkRouting(
   name: string,
   { received, sent, bytes }: Work,
   isFromClient = false,
+  replyBytes = 0,
 ): void {
   const check = (count: number, what: string, max: number): void => {
     if (count <= max) return;
@@ -31,5 +33,6 @@ export function checkRouting(
   };
   check(received, 'received requests or answers', WINDOW_REQUESTS);
   check(sent, 'sent requests and answers', received + OTHERS_MAX);
-  check(bytes, 'handled bytes', isFromClient ? ADMITTED_BYTES_MAX : BYTES_MAX);
+  const excess = Math.max(0, replyBytes - MESSAGE_BYTES_MAX);
+  check(bytes, 'handled bytes', isFromClient ? ADMITTED_BYTES_MAX : BYTES_MAX + 2 * excess);
 }

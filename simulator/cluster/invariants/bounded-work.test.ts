@@ -53,6 +53,15 @@ test('a proxy that sends too much of its queue is found', () => {
   expect(() => checkRouting('proxy1', { ...work, bytes: 2 ** 22 })).toThrow('handled bytes');
 });
 
+test('a proxy may pass on one reply that exceeds a message, but not a second one', () => {
+  const replyBytes = 2 ** 21;
+  const work = { received: 1, sent: 1, bytes: 2 * replyBytes };
+  expect(() => checkRouting('proxy1', work, false, replyBytes)).not.toThrow();
+  expect(() =>
+    checkRouting('proxy1', { ...work, bytes: 3 * replyBytes }, false, replyBytes),
+  ).toThrow('handled bytes');
+});
+
 test('a proxy may take a share of the fair queue in one event, but not two shares', () => {
   // Each byte counts when it arrives, and again when it is passed on.
   const work = { received: 3, sent: 3, bytes: 2 * SHARE_BYTES };

@@ -1,5 +1,6 @@
 /** A node's peers: their directories, and the messages from and to them. */
 import { nodeId, type NodeId } from '#core/raft/index.js';
+import { decodeLines, type Storage } from '#core/storage/index.js';
 import type { PeerRefusal } from '#services/replica/ports.js';
 import type { PeerMessage, Replica } from '../state-machines.js';
 import type { Side, Stream } from '../network.js';
@@ -177,9 +178,9 @@ export class NodePeers {
     if (number === null || !this.links.isOpen(number) || this.isOtherDirectory(to)) return false;
     const { wire } = this.world;
     const sender = this.owner.replica?.storage;
-    const inMemory = wire === null || sender === undefined;
     const sent = this.withDamage(message);
-    this.links.send(number, sent, inMemory ? sent : wire.encodePeer(sent, sender));
+    if (sender === undefined) this.links.send(number, sent, sent);
+    else this.links.send(number, sent, wire?.encodePeer(sent, sender) ?? detached(sent, sender));
     return true;
   }
 
@@ -212,4 +213,19 @@ export class NodePeers {
   private detail(what: () => string): void {
     this.world.trace.detail(this.world.now, this.owner.name, what);
   }
+}
+
+/**
+ * Copies the entries, as the real network does. An entry may read its text from the sender's disk on demand, and that
+ * file may be gone when the message arrives.
+ */
+function detached(sent: PeerMessage, sender: Storage): PeerMessage {
+  if (sent.type !== 'raft' || sent.message.type !== 'append-request') return sent;
+  const { previous, entries } = sent.message;
+  const [first, last] = [entries[0], entries.at(-1)];
+  if (!first || !last) return sent;
+
+  const lines = sender.linesBetween(first.index, last.index);
+  const copies = decodeLines(sender.chainAt(previous.index), lines);
+  return { ...sent, message: { ...sent.message, entries: copies } };
 }

@@ -19,7 +19,7 @@ const BYTES_MAX = 3 * MESSAGE_BYTES_MAX;
 /** Requests that have waited in the fair queue arrive together: a share, which its last request may exceed. */
 const ADMITTED_BYTES_MAX = BYTES_MAX + 2 * SHARE_BYTES;
 
-/** `replyBytes` is the size of the event's longest reply. That of a transaction may exceed a message, and has no parts. */
+/** `replyBytes` is the event's longest reply. That of a transaction may exceed a message, and has no parts. */
 export function checkRouting(
   name: string,
   { received, sent, bytes }: Work,

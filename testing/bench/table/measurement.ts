@@ -90,8 +90,9 @@ async function measureRow(
   const subjects = systems.map(([name, system]) => {
     const callers = startCallers(row, system, plan);
     const run = (rampMs: number, measureMs: number): Promise<LoadResult> =>
-      callers.run(rampMs, measureMs).catch((cause: Error) => {
-        throw new Error(`row ${row.name}, system ${name}: ${cause.message}`, { cause });
+      callers.run(rampMs, measureMs).catch((cause: unknown) => {
+        const text = cause instanceof Error ? cause.message : String(cause);
+        throw new Error(`row ${row.name}, system ${name}: ${text}`, { cause });
       });
     return { system, callers, run };
   });

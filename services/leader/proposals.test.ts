@@ -77,6 +77,19 @@ describe('a very long command', () => {
     expect(proposals.isHeld).toBe(true);
   });
 
+  test('has its exact size before Raft gets it, even if its characters alone made it long', () => {
+    const { proposals, addLong } = newProposals();
+    addLong(1, 0, fromText('中'.repeat(LONG_COMMAND_BYTES)));
+    for (const now of [0, PAUSE_MS]) proposals.tick(now);
+    const [{ text }] = proposals.queued as [{ kind: 'command'; text: string }];
+    expect(proposals.queued.map(commandBytes)).toEqual([Buffer.byteLength(text)]);
+    expect(proposals.bytes).toBe(Buffer.byteLength(text) + PROPOSAL_OVERHEAD_BYTES);
+
+    proposals.onAppended(1);
+    proposals.take(1);
+    expect(proposals.bytes).toBe(0);
+  });
+
   test('is refused if its text does not read back, and the other proposals stay', () => {
     const { proposals, open, addLong, answers } = newProposals();
     open(1);

@@ -128,7 +128,8 @@ export class Proposals {
       return;
     }
 
-    const bytes = utf8Length(text);
+    // To measure a new text, V8 first copies it. For a very long one, that would lengthen the longest step.
+    const bytes = this.#isLong(text.length) ? text.length : utf8Length(text);
     const isLong = this.#isLong(bytes + PROPOSAL_OVERHEAD_BYTES);
     const problem = isLong ? null : checkText(command, text);
     if (problem !== null) {
@@ -148,12 +149,19 @@ export class Proposals {
     if (step === 'check') this.#queuedEntries.forEach((body, at) => this.#checkIfLong(body, at));
   }
 
-  /** A no-op takes the place of a command that is refused. */
+  /** Also finds the exact size. A no-op takes the place of a command that is refused. */
   #checkIfLong(body: EntryBody, position: number): void {
     const proposal = this.#queuedProposals[position];
     if (!proposal || !this.#isLong(proposal.bytes) || body.kind !== 'command') return;
     const problem = checkText(proposal.command, body.text);
-    if (problem === null) return;
+    if (problem === null) {
+      const textBytes = utf8Length(body.text);
+      const bytes = textBytes + PROPOSAL_OVERHEAD_BYTES;
+      this.#queuedEntries[position] = commandBody(body.text, textBytes);
+      this.#queuedProposals[position] = { ...proposal, bytes };
+      this.#bytes += bytes - proposal.bytes;
+      return;
+    }
     this.#queuedEntries[position] = { kind: 'no-op' };
     this.#queuedProposals[position] = null;
     this.#subtractFromTotals(proposal);

@@ -9,7 +9,11 @@ import type { Reply, Request, Welcome } from '#core/envelope/frames.js';
 import { decode } from '#core/protobuf/index.js';
 import { Position } from '#proto/generated/messages.js';
 import { ApiServer } from './etcd-api/server.js';
-import { checkRouting, QUEUE_REQUESTS_AT_ONCE } from './invariants/bounded-routing.js';
+import {
+  checkRouting,
+  QUEUE_REQUESTS_AT_ONCE,
+  UndividedReplies,
+} from './invariants/bounded-routing.js';
 import { PropertyBroken } from './invariants/broken.js';
 import { JudgedRouter } from './invariants/decisions/judged-router.js';
 import { FinishedCalls } from './invariants/finished-calls.js';
@@ -57,6 +61,7 @@ export class SimulatedProxy extends Process {
   refusesAfterLoss = false;
   /** Called when the proxy has no memory for a watch that resumes. Such a watch retries until it gets memory. */
   onResumeRefused: (() => void) | null = null;
+  private readonly undivided = new UndividedReplies();
   /** The requests of the router's current event. The router refuses a watch in the event that brings it. */
   private arriving: readonly Request[] = [];
   /** This is null if the process is down, or no client speaks etcd's API. */
@@ -218,6 +223,7 @@ export class SimulatedProxy extends Process {
           const link = this.links.find((one) => Number(one.node.id) === node);
           if (link?.open !== true || link.stream === null) return;
           checkUnanswered(plan, this.name, requests);
+          this.undivided.recordRequests(node, requests);
           this.send(link.stream, 0, {
             type: 'requests',
             requests: this.requestsOnWire(requests),
@@ -414,8 +420,8 @@ export class SimulatedProxy extends Process {
     const before = event.type === 'node-replies' ? router.view() : null;
     router.handle(event, this.clock);
     if (before !== null) this.countReads(before, router.view());
-    const replies = event.type === 'node-replies' ? event.replies : [];
-    const replyBytes = Math.max(0, ...replies.map(({ payload }) => payload.length));
+    const replyBytes =
+      event.type === 'node-replies' ? this.undivided.takeLongest(event.node, event.replies) : 0;
     checkRouting(this.name, this.router.work, event.type === 'client-requests', replyBytes);
   }
 

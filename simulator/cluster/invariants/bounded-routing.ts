@@ -3,7 +3,9 @@
  * small part of the queue.
  */
 import { SHARE_BYTES } from '#core/admission/fair-queue.js';
+import { METHODS } from '#core/api/methods.js';
 import { WINDOW_REQUESTS } from '#core/api/sizes.js';
+import type { Reply, Request } from '#core/envelope/frames.js';
 import { type Router } from '../state-machines.js';
 import { MESSAGE_BYTES_MAX } from '../node/streams.js';
 import { PropertyBroken } from './broken.js';
@@ -19,7 +21,25 @@ const BYTES_MAX = 3 * MESSAGE_BYTES_MAX;
 /** Requests that have waited in the fair queue arrive together: a share, which its last request may exceed. */
 const ADMITTED_BYTES_MAX = BYTES_MAX + 2 * SHARE_BYTES;
 
-/** `replyBytes` is the event's longest reply. That of a transaction may exceed a message, and has no parts. */
+/** Finds the replies to transactions and deletes. Only these may exceed a message, because they have no parts. */
+export class UndividedReplies {
+  readonly #awaited = new Set<string>();
+
+  recordRequests(node: number, requests: readonly Request[]): void {
+    for (const { id, method } of requests) {
+      if (method === METHODS.Txn.number || method === METHODS.DeleteRange.number)
+        this.#awaited.add(`${node} ${id}`);
+    }
+  }
+
+  /** Returns the size of the longest such reply, or 0. */
+  takeLongest(node: number, replies: readonly Reply[]): number {
+    const undivided = replies.filter(({ id }) => this.#awaited.delete(`${node} ${id}`));
+    return Math.max(0, ...undivided.map(({ payload }) => payload.length));
+  }
+}
+
+/** `replyBytes` is the event's result of `UndividedReplies.takeLongest`. */
 export function checkRouting(
   name: string,
   { received, sent, bytes }: Work,

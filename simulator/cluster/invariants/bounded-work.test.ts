@@ -2,7 +2,9 @@
 import { SHARE_BYTES } from '#core/admission/fair-queue.js';
 import { run, type PlanOverrides } from '../index.js';
 import { Replica } from '../state-machines.js';
-import { checkRouting } from './bounded-routing.js';
+import { METHODS } from '#core/api/methods.js';
+import type { Reply, Request } from '#core/envelope/frames.js';
+import { checkRouting, UndividedReplies } from './bounded-routing.js';
 
 /** Small slices, many keys, and a follower that is sent a snapshot. */
 const MANY_KEYS: PlanOverrides = {
@@ -60,6 +62,18 @@ test('a proxy may pass on one reply that exceeds a message, but not a second one
   expect(() =>
     checkRouting('proxy1', { ...work, bytes: 3 * replyBytes }, false, replyBytes),
   ).toThrow('handled bytes');
+});
+
+test('the reply to a transaction may exceed a message, but not that to a range', () => {
+  const undivided = new UndividedReplies();
+  const methods = [METHODS.Txn, METHODS.Range];
+  undivided.recordRequests(
+    1,
+    methods.map(({ number }, id) => ({ id, method: number }) as Request),
+  );
+  const replies = [10, 20].map((bytes, id) => ({ id, payload: new Uint8Array(bytes) }) as Reply);
+  expect(undivided.takeLongest(2, replies)).toBe(0);
+  expect(undivided.takeLongest(1, replies)).toBe(10);
 });
 
 test('a proxy may take a share of the fair queue in one event, but not two shares', () => {

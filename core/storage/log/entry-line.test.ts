@@ -280,3 +280,10 @@ test('a received entry knows the size of its text in bytes', () => {
   const received = decodeLines('00000000', encodeEntries('00000000', entries).bytes);
   expect(received.map(({ body }) => commandBytes(body))).toEqual([12, 7, 12]);
 });
+
+test.each([0, 1, 2, 3])('reads an index and a term exactly, %i below the highest', (below) => {
+  const number = Number.MAX_SAFE_INTEGER - below;
+  const entry: Entry = { index: logIndex(number), term: term(number), body: { kind: 'no-op' } };
+  const { bytes } = encodeEntries(NO_CHAIN, [entry]);
+  expect(decodeLines(NO_CHAIN, bytes)).toMatchObject([{ index: number, term: number }]);
+});

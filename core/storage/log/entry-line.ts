@@ -311,7 +311,7 @@ function parsePositive(text: string, start: number, end: number): number {
   if (start === end || end - start > SAFE_DIGITS_MAX || text.charCodeAt(start) === DIGIT_ZERO)
     return -1;
   let value = 0;
-  for (let at = start; at < end; at++) value = value * 10 + text.charCodeAt(at) - DIGIT_ZERO;
+  for (let at = start; at < end; at++) value = value * 10 + (text.charCodeAt(at) - DIGIT_ZERO);
   return Number.isSafeInteger(value) ? value : -1;
 }
 

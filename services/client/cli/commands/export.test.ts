@@ -192,7 +192,9 @@ describe('--watch', () => {
   function watch(line: string, file: string, script: string) {
     notes = '';
     world.stderr.write = (text) => void (notes += String(text));
-    const command = ['sh', '-c', `cd "$0"; ${script}`, world.planDirectory];
+    // The user's PATH may have only `node`, `npm` and `sh`.
+    const text = `PATH=$(command -p getconf PATH); cd "$0"; ${script}`;
+    const command = ['sh', '-c', text, world.planDirectory];
     return run(`export ${line} --watch --to`, at(file), '--', ...command);
   }
 

@@ -2,6 +2,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import { loadCommands } from '../commands/index.js';
 import { TestWorld } from '../testing/test-world.js';
 import { posixTest } from '#testing/jest/needs.js';
 
@@ -13,6 +14,8 @@ posixTest.each([['inspect'], ['inspect', '--follow'], ['files'], ['recover']])(
     const folder = mkdtempSync(join(tmpdir(), 'relevo-closed-'));
     mkdirSync(join(folder, 'data'));
     chmodSync(folder, 0);
+    // The other user may not be able to read the command's code.
+    await loadCommands(words[0]);
     // No mode stops root.
     const isRoot = process.geteuid?.() === 0;
     if (isRoot) process.seteuid?.(NOBODY);

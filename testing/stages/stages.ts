@@ -42,6 +42,8 @@ const SIMULATE = 'npm run -s simulate --';
 const SHORT_BENCH = 'npm run -s bench -- --rounds 2 --seconds 1 --warm-up 1';
 const CONTAINERS = `bash testing/containers/with-engine.sh ${PROGRAM} containers`;
 const FROM_ZIP = `${ON_OLDEST_NODE} bash testing/stages/from-zip.sh`;
+/** This test loads all commands, and Jest loads modules differently on Node 20. */
+const LOAD_ON_OLDEST_NODE = `${ON_OLDEST_NODE} npm test -s -- cli/commands/index.test`;
 
 function stage(name: string, ...commands: readonly string[]): Stage {
   return { name, command: commands.join(' && ') };
@@ -79,7 +81,7 @@ export const CI: Plan = {
     jest('long-tests', 'TEST_SIZE=1', OTHER_LONG_TESTS),
     faults('each-fault'),
     faults('each-fault-over-etcd'),
-    needing('zsh', stage('zip', FROM_ZIP)),
+    needing('zsh', stage('zip', FROM_ZIP, LOAD_ON_OLDEST_NODE)),
     jest('install', '', INSTALL_TEST),
     program('lab', '--short'),
   ],

@@ -61,13 +61,12 @@ const LOADERS: Readonly<Record<string, () => Promise<Command>>> = {
 };
 
 /** Loads the command with this name or alias. For any other word it loads all, as for the help or a typo. */
-export function loadCommands(word = ''): Promise<Command[]> {
+export async function loadCommands(word = ''): Promise<Command[]> {
   const all = Object.entries(LOADERS).map(([names, load]) => ({ names: names.split(' '), load }));
   const named = all.filter(({ names }) => names.includes(word));
-  return Promise.all(
-    (named.length > 0 ? named : all).map(async ({ names, load }) => ({
-      ...(await load()),
-      aliases: names.slice(1),
-    })),
-  );
+  const commands: Command[] = [];
+  // One at a time: on Node 20, Jest fails if two imports in progress share a module.
+  for (const { names, load } of named.length > 0 ? named : all)
+    commands.push({ ...(await load()), aliases: names.slice(1) });
+  return commands;
 }

@@ -106,10 +106,8 @@ const WRITERS: Readonly<Record<SettingsFormat, Writer>> = {
   },
   async yaml(settings, context) {
     // Other commands start faster without the YAML package.
-    const [{ formatYaml }, { parseYaml }] = await Promise.all([
-      import('../formats/yaml-writer.js'),
-      import('../formats/yaml.js'),
-    ]);
+    const { formatYaml } = await import('../formats/yaml-writer.js');
+    const { parseYaml } = await import('../formats/yaml.js');
     // The YAML of one prefix is also a copy of its keys, so it must hold any names.
     const root = context.isLayered
       ? toTypedTree(toTree(settings))

@@ -188,7 +188,7 @@ const INSTALLATION = [
 ];
 
 /**
- * For `npm run test:long`, before a release. It is sized for about two hours on two cores, and tries new seeds in each
+ * For `npm run test:long`, before a release. It takes three to five hours on two cores, and tries new seeds in each
  * run.
  */
 export const FULL_RUN: Plan = {

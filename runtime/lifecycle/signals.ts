@@ -1,6 +1,7 @@
 /** The signals that stop our programs: Ctrl+C, SIGTERM, and the end of the terminal. */
 import { spawnSync } from 'node:child_process';
 import { closeSync } from 'node:fs';
+import { constants } from 'node:os';
 import process from 'node:process';
 import { isatty } from 'node:tty';
 
@@ -11,6 +12,30 @@ const DUPLICATE_WINDOW_MS = 500;
 const LOGGER_TIMEOUT_MS = 1_000;
 /** The exit status that a shell reports after SIGTERM. */
 export const TERMINATED_STATUS = 143;
+const SIGNAL_STATUS_BASE = 128;
+
+/** The exit status that a shell reports for a program that has died of this signal. */
+export const exitCodeForSignal = (signal: NodeJS.Signals): number =>
+  SIGNAL_STATUS_BASE + constants.signals[signal];
+
+const fatalSignals = new Set<NodeJS.Signals>();
+
+/**
+ * Lets `exitProcess` die of this signal instead of exiting with its status. Only then does a shell end its script after
+ * Ctrl+C, and systemd see an orderly stop.
+ */
+export function dieOfSignalAtExit(signal: NodeJS.Signals): void {
+  if (process.platform !== 'win32') fatalSignals.add(signal);
+}
+
+/** The first process of a container can't die of its own signal, so it exits with the status. */
+export function exitProcess(status: number): never {
+  const signal = [...fatalSignals].find((each) => exitCodeForSignal(each) === status);
+  // This listener is the last one, so the others still run.
+  if (signal !== undefined)
+    process.once('exit', () => process.removeAllListeners(signal).kill(process.pid, signal));
+  process.exit(status);
+}
 
 /**
  * Calls `listener` for each of these signals, except for duplicates. Where `sh` is bash, as on macOS and Fedora,

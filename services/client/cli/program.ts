@@ -8,14 +8,34 @@ import { ExitCode, exitCodeForError } from './exit-code.js';
 import { homeHistoryFile, terminalEnvironment } from './terminal.js';
 import { runCli } from './run-cli.js';
 import { invocationDirectory, misspeltVariables } from '#runtime/config/index.js';
-import { handleHangup, onSignals } from '#runtime/lifecycle/signals.js';
+import {
+  dieOfSignalAtExit,
+  exitProcess,
+  handleHangup,
+  onSignals,
+  TERMINATED_STATUS,
+} from '#runtime/lifecycle/signals.js';
 
-/** Runs `relevo` and exits. The first Ctrl+C cancels the command, and a second Ctrl+C ends the process at once. */
+/** It is enough to release a lock and to close the connections. */
+const CLEANUP_MS_MAX = 5_000;
+
+/**
+ * Runs `relevo` and exits. The first Ctrl+C cancels the command, and a second Ctrl+C ends the process at once. SIGTERM
+ * cancels it too, but nobody repeats that signal. So it ends the process soon, unless the command listens for it.
+ */
 export async function runProgram(): Promise<void> {
   const interrupt = new AbortController();
+  let interruptedStatus: number = ExitCode.interrupted;
   onSignals(['SIGINT'], () => {
-    if (interrupt.signal.aborted) process.exit(ExitCode.interrupted);
+    if (interrupt.signal.aborted) exitProcess(ExitCode.interrupted);
     interrupt.abort();
+  });
+  process.on('SIGTERM', () => {
+    if (!interrupt.signal.aborted) interruptedStatus = TERMINATED_STATUS;
+    interrupt.abort();
+    if (process.listenerCount('SIGTERM') > 1) return;
+    dieOfSignalAtExit('SIGTERM');
+    setTimeout(exitProcess, CLEANUP_MS_MAX, TERMINATED_STATUS);
   });
   const cli = terminalEnvironment();
   handleHangup(cli.stdout.isTerminal || cli.stderr.isTerminal);
@@ -29,7 +49,8 @@ export async function runProgram(): Promise<void> {
     historyFile: homeHistoryFile(process.env),
   };
   try {
-    await cli.exit(await runCli(process.argv.slice(2), cli, terminal, interrupt.signal));
+    const exit = await runCli(process.argv.slice(2), cli, terminal, interrupt.signal);
+    await cli.exit(exit === ExitCode.interrupted ? (interruptedStatus as ExitCode) : exit);
   } catch (error) {
     const exit = exitCodeForError(error);
     if (exit === null) throw error;

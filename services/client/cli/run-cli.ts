@@ -45,7 +45,10 @@ export async function runCli(
     }
     if (!terminal.isInteractive) return runScript(settings, commands, cli, signal);
     const { Prompt } = await import('./prompt/prompt.js');
-    return new Prompt({ ...terminal, cli, settings, commands }).run();
+    const prompt = new Prompt({ ...terminal, cli, settings, commands });
+    signal.addEventListener('abort', () => prompt.close());
+    const exit = await prompt.run();
+    return signal.aborted ? ExitCode.interrupted : exit;
   }
   const connections = new Connections(cli);
   const context = { cli, connections, commands, signal, summary: SUMMARY };

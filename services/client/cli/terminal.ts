@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import zlib from 'node:zlib';
 import { useNativeCrc32 } from '#core/storage/index.js';
 import { settingsDirectory, invocationDirectory } from '#runtime/config/index.js';
+import { exitProcess } from '#runtime/lifecycle/signals.js';
 import { Relevo } from '#library/index.js';
 import { StatusClient } from './cluster/status-client.js';
 import { ExitCode } from './exit-code.js';
@@ -31,7 +32,7 @@ export function terminalEnvironment(): ProcessEnvironment {
   return {
     exit: async (code) => {
       await Promise.all([stdout.flush(), stderr.flush()]);
-      process.exit(code === ExitCode.ok ? reportLostOutput(stdout, stderr) : code);
+      exitProcess(code === ExitCode.ok ? reportLostOutput(stdout, stderr) : code);
     },
     // Hints print the command in the way that the user has started it.
     command: process.env['npm_lifecycle_event'] === 'client' ? 'npm run client --' : 'relevo',

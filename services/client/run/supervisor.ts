@@ -16,8 +16,8 @@ export type SupervisorEvent<Settings> =
   | { readonly type: 'tick' }
   /** The newest valid settings of the store. */
   | { readonly type: 'settings'; readonly settings: Settings }
-  /** Somebody has asked the program to stop, so it is not started again. */
-  | { readonly type: 'stop' }
+  /** The program is asked to stop, so it is not started again. If that is urgent, it is killed after its grace. */
+  | { readonly type: 'stop'; readonly isUrgent?: boolean }
   /** The program has ended, or did not start. Processes that it has started may still run. */
   | { readonly type: 'exited'; readonly status: number }
   /** No process of the program is left. */
@@ -37,6 +37,8 @@ export type SupervisorAction<Settings> =
 export interface SupervisorOptions<Settings> {
   /** The time from SIGTERM to SIGKILL. */
   readonly graceMs: number;
+  /** The processes that a job leaves behind are not killed. */
+  readonly isJob?: boolean;
   readonly areEqual: (a: Settings, b: Settings) => boolean;
   /** Returns a number from 0 to 1. */
   readonly random: () => number;
@@ -72,7 +74,7 @@ export class Supervisor<Settings> {
   /** When `tick` is due, or Infinity. */
   get deadline(): number {
     if (this.#phase !== 'running') return this.#killAt;
-    return Math.min(this.#trialEndsAt, this.#restartAt);
+    return Math.min(this.#trialEndsAt, this.#restartAt, this.#killAt);
   }
 
   /** Whether the program has got our SIGTERM. A second one could interrupt its cleanup. */
@@ -90,6 +92,7 @@ export class Supervisor<Settings> {
         return [];
       case 'stop':
         this.#isStopping = true;
+        if (event.isUrgent === true) this.#killAt = now + this.#options.graceMs;
         this.#cancelRestart();
         return [];
       case 'exited':
@@ -112,7 +115,7 @@ export class Supervisor<Settings> {
 
   #tick(now: number): SupervisorAction<Settings>[] {
     if (now < this.deadline) return [];
-    if (this.#phase !== 'running') {
+    if (now >= this.#killAt) {
       this.#killAt = Infinity;
       return [{ type: 'kill' }];
     }
@@ -135,7 +138,7 @@ export class Supervisor<Settings> {
     this.#status = status;
     if (this.#phase === 'restarting') return [];
     this.#phase = 'exited';
-    this.#killAt = now + this.#options.graceMs;
+    if (this.#options.isJob !== true) this.#killAt = now + this.#options.graceMs;
     const isGood = this.#trialEndsAt < Infinity && (status === 0 || now >= this.#trialEndsAt);
     return isGood ? [this.#approve()] : [];
   }

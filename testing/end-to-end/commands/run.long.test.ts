@@ -103,19 +103,29 @@ needs('Linux', IS_LINUX)('signals', () => {
   });
 
   test.each([
-    ['SIGTERM', 'setsid sleep 99 & (trap "" TERM; sleep 99) &', 143],
-    ['SIGKILL', 'sleep 99 &', null],
-  ] as const)('%s leaves no child behind', async (signal, children, status) => {
+    ['SIGTERM', 'setsid sleep 99 & (trap "" TERM; sleep 99) &'],
+    ['SIGINT', 'sleep 99 &'],
+    ['SIGKILL', 'sleep 99 &'],
+  ] as const)('%s leaves no child behind, and ends the command too', async (signal, children) => {
     const { fixture } = await setUp({ 'a/v': '1' });
     const program = sh(`${children} sleep 0.3; echo started; wait`);
     const command = startCommand(fixture, ['run', 'a/', '--grace', '300ms', '--', ...program]);
     await command.prints('started');
     const pids = descendantsOf(command.ended.child.pid);
     expect(pids.length).toBeGreaterThan(2);
-    expect((await command.stop(signal)).status).toBe(status);
+    await command.stop(signal);
+    expect(command.ended.child.signalCode).toBe(signal);
     if (signal === 'SIGKILL') await until('all have ended', () => stillRunning(pids).length === 0);
     expect(stillRunning(pids)).toEqual([]);
   });
+});
+
+test('a program that exits with the status of a signal keeps that status', async () => {
+  const { fixture } = await setUp({ 'a/v': '1' });
+  const program = sh('trap "exit 143" TERM; echo started; sleep 99 & wait');
+  const { prints, stop } = startCommand(fixture, ['run', 'a/', '--', ...program]);
+  await prints('started');
+  expect((await stop()).status).toBe(143);
 });
 
 needs('script of util-linux', IS_LINUX && hasProgram('script'))('at a terminal', () => {
@@ -137,6 +147,38 @@ needs('script of util-linux', IS_LINUX && hasProgram('script'))('at a terminal',
     else input.write('\x03');
     const { status, out } = await ended;
     expect([status, out.match(/SIG\w+/g)]).toEqual([7, ['SIGINT']]);
+  });
+
+  test.each(['run a/', 'register k v', 'lock l'])('%s: Ctrl+C ends a script', async (line) => {
+    const { fixture } = await setUp({ 'a/v': '1' });
+    const script = `exec script -qec "\${*@Q}; echo next step" /dev/null`;
+    const launcher = ['env', 'SHELL=bash', 'bash', '-c', script, 'bash'];
+    const input = new PassThrough();
+    const words = [...line.split(' '), '--', ...sh('echo started; exec sleep 99')];
+    const { ended, prints } = startCommand(fixture, words, { launcher, input });
+    await prints('started');
+    input.write('\x03');
+    expect((await ended).out).not.toContain('next step');
+  });
+
+  test('Ctrl+Z removes the key and suspends the program, and fg brings both back', async () => {
+    const { fixture, client } = await setUp({});
+    const script = `exec script -qec "set -m; \${*@Q}; echo suspended; read line; fg" /dev/null`;
+    const launcher = ['env', 'SHELL=bash', 'bash', '-c', script, 'bash'];
+    const input = new PassThrough();
+    const words = ['register', 'k', 'v', '--', ...sh('echo "pid $$."; exec sleep 99')];
+    const { ended, prints, seen } = startCommand(fixture, words, { launcher, input });
+    await prints('is announced');
+    const stat = `/proc/${/pid (\d+)\./.exec(seen.out)?.[1]}/stat`;
+    const isStopped = () => readFileSync(stat, 'utf8').includes(') T ');
+    input.write('\x1a');
+    await prints('suspended');
+    expect([await client.get('k'), isStopped()]).toEqual([null, true]);
+    input.write('\n');
+    await until('the key is back', async () => (await client.get('k')) !== null);
+    expect(isStopped()).toBe(false);
+    input.write('\x03');
+    await ended;
   });
 });
 
@@ -163,6 +205,22 @@ needs('PID namespaces', hasNamespaces)('as the first process of a container', ()
       expect(await ended).toMatchObject({ status: 7, out });
     },
   );
+
+  test('it keeps each variable, and ends with 143 if its program dies of SIGTERM', async () => {
+    const { fixture } = await setUp({ 'a/v': '1' });
+    const variables = { 'spring.profiles.active': 'prod', IFS: ':', OPTIND: 'x', status: 'mine' };
+    const environment = { ...fixture.environment, ...variables };
+    const script = 'console.log(JSON.stringify(process.env)); setInterval(() => {}, 1000)';
+    const words = ['run', 'a/', '--', process.execPath, '-e', script];
+    const { ended, prints } = startCommand(fixture, words, {
+      launcher: PID_NAMESPACE,
+      environment,
+    });
+    await prints('}\n');
+    process.kill(Number(descendantsOf(ended.child.pid)[0]), 'SIGTERM');
+    const { status, out, err } = await ended;
+    expect([status, JSON.parse(out), err]).toEqual([143, expect.objectContaining(variables), '']);
+  });
 });
 
 test('--restart keeps the program running through wrong settings, and kills a stubborn one', async () => {

@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { constants } from 'node:os';
 import { basename, join } from 'node:path';
+import { PassThrough } from 'node:stream';
 import { shellQuote } from '#core/text/shell-quote.js';
 import { LOCK_FILES, lockDirectory } from '#runtime/lifecycle/index.js';
 import { ExitCode } from '#services/client/cli/exit-code.js';
@@ -135,7 +136,7 @@ needs('Linux with the program script', canRun)('a job under relevo lock', () => 
     let output = '';
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (data) => (output += String(data)));
-    const exit = once(child, 'exit').then(([code]) => code as unknown);
+    const exit = once(child, 'exit').then(([code, signal]) => (code ?? signal) as unknown);
     const client = await connect();
     await until('the worker runs', () => existsSync(join(cwd, 'work')));
     const worker = Number(readFileSync(join(cwd, 'pid'), 'utf8'));
@@ -166,7 +167,11 @@ needs('Linux with the program script', canRun)('a job under relevo lock', () => 
       return { signal, ...(await job.atNextOwner()), exit: await job.exit };
     });
     expect(await Promise.all(results)).toEqual(
-      SIGNALS.map((signal) => ({ signal, ...CLEANED, exit: 143 })),
+      SIGNALS.map((signal) => ({
+        signal,
+        ...CLEANED,
+        exit: signal === 'SIGINT' || signal === 'SIGTERM' ? signal : 143,
+      })),
     );
   });
 
@@ -202,7 +207,7 @@ needs('Linux with the program script', canRun)('a job under relevo lock', () => 
     await job.prints('the lock is held until');
     process.kill(-Number(job.child.pid), 'SIGKILL');
     await until('the worker has ended', () => !job.runs());
-    expect(await job.exit).toBeNull();
+    expect(await job.exit).toBe('SIGKILL');
   });
 
   test('reads its terminal, goes on after Ctrl+Z, and cleans up after Ctrl+C', async () => {
@@ -215,6 +220,38 @@ needs('Linux with the program script', canRun)('a job under relevo lock', () => 
     expect(await job.atNextOwner()).toEqual(CLEANED);
     expect(await job.exit).not.toBe(0);
   });
+});
+
+test.each([
+  ['lock', 'SIGTERM', [], 'SIGTERM'],
+  ['lock', 'SIGTERM', ['--', 'true'], 'SIGTERM'],
+  ['lock', 'SIGINT', ['--', 'true'], 'SIGINT'],
+  ['elect', 'SIGTERM', ['me'], 'SIGTERM'],
+  ['elect', 'SIGINT', ['me'], 130],
+] as const)('a waiting %s removes its key at %s: %j', async (command, signal, rest, end) => {
+  const { connect, environment, prefix } = await sharedCluster({ nodes: 1 });
+  const client = await connect();
+  await client.lock(`${prefix}a`);
+  const count = async () => (await client.range({ prefix })).count;
+  const waiting = spawnRelevo([command, `${prefix}a`, '--ttl', '10m', ...rest], { environment });
+  await until('it waits', async () => (await count()) === 2);
+  waiting.child.kill(signal);
+  expect([(await waiting).status ?? waiting.child.signalCode, await count()]).toEqual([end, 1]);
+});
+
+test('SIGTERM also ends a command that waits for its input', async () => {
+  const { environment } = await sharedCluster({ nodes: 1 });
+  const input = new PassThrough();
+  const { child } = spawnRelevo(['set', 'k', '-'], { environment, input });
+  // This is more than a pipe holds, so the command has begun to read.
+  input.write(Buffer.alloc(1_000_000));
+  await until(
+    'it has read',
+    () => input.readableLength + Number(child.stdin?.writableLength) === 0,
+  );
+  child.kill('SIGTERM');
+  expect(await once(child, 'exit')).toEqual([null, 'SIGTERM']);
+  input.end();
 });
 
 const NODES = '--nodes=1=127.0.0.1:1001';

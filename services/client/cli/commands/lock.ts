@@ -8,11 +8,12 @@ import { quoteText } from '#core/text/safe-text.js';
 import { describeHolder } from '#library/holder.js';
 import { formatBytes } from '../output/bytes.js';
 import { printableLine } from '#core/text/safe-text.js';
+import { dieOfSignalAtExit } from '#runtime/lifecycle/signals.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
-import { Job } from '../lock/job.js';
 import { pairJson } from '../output/results.js';
 import { parseWholeSeconds } from '../option-values.js';
+import { runLocked } from '../run/with-lock.js';
 import type { Command } from '../command.js';
 
 const TTL_HELP = 'if this command dies, the next candidate wins after this time (default: 10s)';
@@ -46,9 +47,14 @@ that it writes to must refuse a lower revision than it has seen.`,
     requireName(name);
     const client = await invocation.client();
     const acquireOptions = lockOptions(invocation, options.ttl);
-    const ownership = await (options.try === true
-      ? client.tryLock(name, acquireOptions)
-      : client.lock(name, acquireOptions));
+    const ownership = await (
+      options.try === true
+        ? client.tryLock(name, acquireOptions)
+        : client.lock(name, acquireOptions)
+    ).finally(() => {
+      // After Ctrl+C, a script must not go on as if its job had run.
+      if (program.length > 0 && invocation.signal.aborted) dieOfSignalAtExit('SIGINT');
+    });
     if (ownership !== null) return hold(invocation, ownership, program);
     // A lock has the keys of an election. The holder may be gone by now, and a failed read must not change the answer.
     const holder = await client
@@ -106,18 +112,18 @@ function lockOptions({ signal, settings }: Invocation, ttl: number | undefined):
 async function hold(
   invocation: Invocation,
   ownership: Ownership,
-  [program, ...args]: readonly string[],
+  program: readonly string[],
 ): Promise<ExitCode> {
   // `ownership.signal` is aborted when the lock or leadership is lost.
   const stopSignal = AbortSignal.any([invocation.signal, ownership.signal]);
   try {
-    const exit = await (program === undefined
-      ? printAndWait(stopSignal, invocation, ownership)
-      : runJob(invocation, ownership, program, args));
+    let exit: ExitCode = ExitCode.interrupted;
+    if (program.length === 0) await printAndWait(stopSignal, invocation, ownership);
+    else if (!stopSignal.aborted) exit = await runLocked(invocation, ownership, program);
     if (!ownership.signal.aborted) return exit;
     invocation.print.note(`relevo: ${(ownership.signal.reason as Error).message}`);
     // A program may have done a part of its work.
-    return program === undefined ? ExitCode.unavailable : ExitCode.unknown;
+    return program.length === 0 ? ExitCode.unavailable : ExitCode.unknown;
   } finally {
     // A failed release must not hide the exit code. The lease expires by itself.
     await ownership.release({ timeoutMs: RELEASE_TIMEOUT_MS }).catch(() => undefined);
@@ -128,21 +134,8 @@ async function printAndWait(
   stopSignal: AbortSignal,
   { print }: Invocation,
   { key, revision }: Ownership,
-): Promise<ExitCode> {
+): Promise<void> {
   if (print.isJson) print.json({ key, revision });
   else print.line(`${printableLine(key)}\t${revision}`);
   if (!stopSignal.aborted) await once(stopSignal, 'abort');
-  return ExitCode.interrupted;
-}
-
-async function runJob(
-  { signal, print }: Invocation,
-  { key, revision, signal: lost }: Ownership,
-  program: string,
-  args: readonly string[],
-): Promise<ExitCode> {
-  if (signal.aborted || lost.aborted) return ExitCode.interrupted;
-  const variables = { RELEVO_LOCK_KEY: key, RELEVO_LOCK_REVISION: String(revision) };
-  const job = new Job({ variables, interrupted: signal, lost, note: (text) => print.note(text) });
-  return (await job.run(program, args)) as ExitCode;
 }

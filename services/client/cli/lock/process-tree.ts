@@ -1,15 +1,8 @@
 /** Finds a program and all processes that it has started, and sends them signals. */
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { constants } from 'node:os';
 import process from 'node:process';
 import { hasVariable, listProcesses, type ProcessRow } from './process-table.js';
-
-/** As in a shell, a program that a signal has ended gets this exit code plus the number of the signal. */
-const SIGNAL_EXIT_BASE = 128;
-
-export const exitCodeForSignal = (signal: NodeJS.Signals): number =>
-  SIGNAL_EXIT_BASE + constants.signals[signal];
 
 /** Create it before the program starts. */
 export class ProcessTree {

@@ -1,4 +1,4 @@
-/** The signals that `relevo run` and `relevo register` pass on to their program. */
+/** The signals that a command catches while it supervises a program. */
 import { closeSync, openSync } from 'node:fs';
 import { constants } from 'node:os';
 import process from 'node:process';
@@ -18,9 +18,19 @@ export const HAS_TERMINAL = [0, 1, 2].some(isatty);
 export const STOP_SIGNALS = toSignals('INT TERM QUIT');
 /** A terminal sends these to all processes in its foreground. */
 export const TERMINAL_SIGNALS = toSignals('INT QUIT WINCH');
-/** At a terminal, the last three keep their meaning, and suspend this process. */
-export const PASSED_SIGNALS = toSignals(
-  `HUP INT QUIT TERM USR1 USR2 ALRM VTALRM XCPU IO PWR SYS TRAP ABRT WINCH URG CONT${HAS_TERMINAL ? '' : ' TSTP TTIN TTOU'}`,
+export const SUSPENDING_SIGNALS = toSignals('TSTP TTIN TTOU');
+/** The signals that end a process, and that Node can catch safely, except for those of a terminal: INT and HUP. */
+export const FATAL_SIGNALS = toSignals(
+  'QUIT TERM USR1 USR2 ALRM VTALRM PROF XCPU IO PWR STKFLT SYS TRAP ABRT',
+);
+export const CAUGHT_SIGNALS = [
+  ...FATAL_SIGNALS,
+  ...SUSPENDING_SIGNALS,
+  ...toSignals('INT HUP WINCH URG CONT'),
+];
+/** At a terminal, the suspending signals keep their meaning. Node's profiler uses SIGPROF. */
+export const PASSED_SIGNALS = CAUGHT_SIGNALS.filter(
+  (name) => name !== 'SIGPROF' && !(HAS_TERMINAL && SUSPENDING_SIGNALS.includes(name)),
 );
 
 const HAD_CONTROLLING_TERMINAL = hasControllingTerminal();

@@ -1,27 +1,35 @@
-/** Carries out what `run/supervisor.ts` decides, with real processes, timers and signals. */
+/**
+ * The supervisor of `relevo run`, `register` and `lock`. It carries out what `run/supervisor.ts` decides, with real
+ * processes, timers and signals.
+ */
 import process from 'node:process';
+import { isatty } from 'node:tty';
+import { dieOfSignalAtExit, exitCodeForSignal, exitProcess } from '#runtime/lifecycle/signals.js';
 import { TIMER_MS_MAX } from '#runtime/timers/timers.js';
 import { Supervisor, type SupervisorAction, type SupervisorEvent } from '../../run/supervisor.js';
 import { UsageError, type ExitCode } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
-import { exitCodeForSignal } from '../lock/process-tree.js';
 import { becomeInitIfFirst } from './init.js';
-import { Program } from './program.js';
+import { describeFailedStart, Program, type Exit } from './program.js';
 import { HAS_TERMINAL, hasHungUp, STOP_SIGNALS, takeSignals } from './signals.js';
+
+type Signal = NodeJS.Signals;
 
 /** What a command adds to the supervision of its program. */
 export interface Service<Settings> {
   readonly words: readonly string[];
   readonly graceMs: number;
   readonly first: Settings;
+  /** A job is the program with all its processes, so those that it leaves behind may finish their work. */
+  readonly isJob?: true;
   environmentOf(settings: Settings): NodeJS.ProcessEnv;
   areEqual(a: Settings, b: Settings): boolean;
   onAction?(action: SupervisorAction<Settings>): void;
-  /** Returns more to say about a failed start. */
-  explain?(error: Error, settings: Settings): string;
-  onStarted?(): void;
-  /** It is called when the program has ended, and before the program gets a signal to stop. */
-  beforeStop?(): Promise<void>;
+  /** Gets the processes that a job has left behind. */
+  onRest?(pids: readonly number[]): void;
+  onFailedStart?(text: string, error: Error, settings: Settings): void;
+  /** The key that announces the program. */
+  readonly key?: { announce(): void; withdraw(): Promise<void> };
 }
 
 export class Supervision<Settings> {
@@ -32,14 +40,15 @@ export class Supervision<Settings> {
   } | null = null;
   #program: Program | undefined;
   #timer: NodeJS.Timeout | undefined;
-  /** The signals that the current program has got from outside. */
-  readonly #received = new Set<NodeJS.Signals>();
+  /** The signals that the current program has got because of us, each with the one that we have got. */
+  readonly #causes = new Map<Signal, Signal>();
   /** As in the kernel, a signal that is still on its way is not sent twice. */
-  readonly #pending = new Set<NodeJS.Signals>();
-  #finish: (status: number) => void = () => undefined;
+  readonly #pending = new Set<Signal>();
+  #lastExit: Exit = { status: 0 };
+  #finish: () => void = () => undefined;
 
-  /** Gives `work` all signals of this process, also while it prepares the start. */
-  static async around<Settings>(
+  /** Passes all our signals on to the program. While `work` prepares the start, a stop ends this process. */
+  static async passingSignals<Settings>(
     invocation: Invocation,
     work: (supervision: Supervision<Settings>) => Promise<ExitCode>,
   ): Promise<ExitCode> {
@@ -49,7 +58,7 @@ export class Supervision<Settings> {
       );
     becomeInitIfFirst();
     const supervision = new Supervision<Settings>(invocation);
-    const restoreSignals = takeSignals((signal) => supervision.#onSignal(signal));
+    const restoreSignals = takeSignals((signal) => supervision.#pass(signal));
     try {
       return await work(supervision);
     } finally {
@@ -57,23 +66,51 @@ export class Supervision<Settings> {
     }
   }
 
-  private constructor(invocation: Invocation) {
+  constructor(invocation: Invocation) {
     this.#invocation = invocation;
   }
 
   /** Resolves with the program's last status, when none of its processes is left. */
-  run(service: Service<Settings>): Promise<ExitCode> {
-    const { first, graceMs } = service;
+  async run(service: Service<Settings>): Promise<ExitCode> {
+    const { first, graceMs, isJob = false } = service;
     const areEqual = service.areEqual.bind(service);
-    const options = { graceMs, areEqual, random: Math.random };
+    const options = { graceMs, isJob, areEqual, random: Math.random };
     this.#running = { service, supervisor: new Supervisor(first, options, performance.now()) };
+    const finished = new Promise<void>((resolve) => (this.#finish = resolve));
+    // A program in its own session does not get Ctrl+Z.
+    const suspend = (): void => void this.#suspend(service);
+    if (HAS_TERMINAL && service.key !== undefined) process.on('SIGTSTP', suspend);
     void this.#start(service, first);
     this.#handle({ type: 'tick' });
-    return new Promise((resolve) => (this.#finish = (status) => resolve(status as ExitCode)));
+    await finished;
+    process.off('SIGTSTP', suspend);
+
+    const { status, signal } = this.#lastExit;
+    const cause = signal ? this.#causes.get(signal) : undefined;
+    if (cause !== 'SIGINT' && cause !== 'SIGTERM') return status as ExitCode;
+    dieOfSignalAtExit(cause);
+    return exitCodeForSignal(cause) as ExitCode;
   }
 
   offer(settings: Settings): void {
     this.#handle({ type: 'settings', settings });
+  }
+
+  /** Sends SIGTERM to all processes of a job. Without a `cause` from outside, SIGKILL follows after the grace. */
+  terminateJob(cause: Signal | null): void {
+    this.#handle({ type: 'stop', isUrgent: cause === null });
+    if (this.#causes.has('SIGTERM')) return;
+    this.#causes.set('SIGTERM', cause ?? 'SIGKILL');
+    // Ctrl+C has reached each process of a job that shares our terminal.
+    if (cause === 'SIGINT' && this.#program?.hasOwnSession === false) {
+      this.#causes.set(cause, cause);
+      this.#program.terminateRest();
+    } else this.#program?.terminateAll();
+  }
+
+  /** Undoes each suspension of the job's processes. */
+  keepRunning(): void {
+    this.#program?.keepRunning();
   }
 
   #handle(event: SupervisorEvent<Settings>): void {
@@ -85,7 +122,7 @@ export class Supervision<Settings> {
         void this.#start(service, action.settings);
       else if (action.type === 'terminate') this.#program?.terminate();
       else if (action.type === 'kill') this.#kill(service);
-      else if (action.type === 'finish') this.#finish(action.status);
+      else if (action.type === 'finish') this.#finish();
     }
     clearTimeout(this.#timer);
     const waitMs = Math.ceil(supervisor.deadline - performance.now());
@@ -95,23 +132,33 @@ export class Supervision<Settings> {
   }
 
   async #start(service: Service<Settings>, settings: Settings): Promise<void> {
-    // With `beforeStop`, even Ctrl+C must go through this process.
-    const wantsOwnSession = !HAS_TERMINAL || service.beforeStop !== undefined;
-    const program = new Program(service.words, service.environmentOf(settings), wantsOwnSession);
+    const { words, isJob, key } = service;
+    // A session identifies the processes of a job. With a key, even Ctrl+C must go through this process.
+    const wantsOwnSession = isJob ? !isatty(0) : !HAS_TERMINAL || key !== undefined;
+    const program = new Program(words, service.environmentOf(settings), wantsOwnSession);
     this.#program = program;
-    this.#received.clear();
-    if (program.isRunning) service.onStarted?.();
+    this.#causes.clear();
+    if (program.isRunning) key?.announce();
+    let rest: readonly number[] = [];
+    const onRest = (pids: readonly number[]): void => {
+      if (rest.length === 0) service.onRest?.(pids);
+      rest = pids;
+    };
+    // Only a job pays for following its processes all the time.
+    const jobGone = isJob && program.untilGone(onRest);
 
-    const { status, signal, error } = await program.exited;
-    if (error !== undefined) {
-      const reason = error.message + (service.explain?.(error, settings) ?? '');
-      this.#invocation.print.note(`relevo: ${service.words[0]} did not start: ${reason}`);
-    }
+    const { status, signal, error } = (this.#lastExit = await program.exited);
+    if (error !== undefined)
+      service.onFailedStart?.(describeFailedStart(words[0], error), error, settings);
     // The settings are not to blame if the program dies of a signal that somebody has sent us.
-    if (signal && this.#received.has(signal)) this.#handle({ type: 'stop' });
+    if (signal && this.#causes.has(signal)) this.#handle({ type: 'stop' });
     this.#handle({ type: 'exited', status });
-    await service.beforeStop?.();
-    await program.endRest();
+    await key?.withdraw();
+    if (!isJob) program.terminateRest();
+    await (jobGone ?? program.untilGone());
+    // The program has succeeded, but the processes that it left behind did not finish their work.
+    if (status === 0 && rest.length > 0 && this.#causes.size > 0)
+      this.#lastExit = { status: exitCodeForSignal('SIGTERM'), signal: 'SIGTERM' };
     this.#handle({ type: 'gone' });
   }
 
@@ -121,25 +168,36 @@ export class Supervision<Settings> {
     this.#program?.kill();
   }
 
-  #onSignal(signal: NodeJS.Signals): void {
+  /** Nobody renews the key of a suspended process. So the key goes, and the program waits for `fg` too. */
+  async #suspend({ key }: Service<Settings>): Promise<void> {
+    await key?.withdraw();
+    this.#program?.signalAll('SIGSTOP');
+    process.kill(process.pid, 'SIGSTOP');
+    this.#program?.signalAll('SIGCONT');
+    if (this.#program?.isRunning === true && !STOP_SIGNALS.some((each) => this.#causes.has(each)))
+      key?.announce();
+  }
+
+  #pass(signal: Signal): void {
     const isHangup = signal === 'SIGHUP' && hasHungUp();
     // This is `nohup`. Node forgets that it should ignore the signal.
     if (isHangup && !HAS_TERMINAL) return;
     const isStop = isHangup || STOP_SIGNALS.includes(signal);
     if (this.#running === null) {
-      if (isStop) process.exit(exitCodeForSignal(signal));
+      if (signal === 'SIGINT' || signal === 'SIGTERM') dieOfSignalAtExit(signal);
+      if (isStop) exitProcess(exitCodeForSignal(signal));
       return;
     }
 
     const { service, supervisor } = this.#running;
     const isDuplicate =
       this.#pending.has(signal) || (signal === 'SIGTERM' && supervisor.isRestarting);
-    this.#received.add(signal);
+    this.#causes.set(signal, signal);
     if (isStop) this.#handle({ type: 'stop' });
     if (isDuplicate) return;
     this.#pending.add(signal);
     void this.#program
-      ?.pass(signal, isStop ? service.beforeStop?.() : undefined)
+      ?.pass(signal, isStop ? service.key?.withdraw() : undefined)
       .then(() => this.#pending.delete(signal));
   }
 }

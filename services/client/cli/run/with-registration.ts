@@ -33,7 +33,7 @@ export function runRegistered(
   if (settings.unreachableReason !== null) throw new StatusUnavailable(settings.unreachableReason);
   const note = (text: string): void => print.note(`relevo: ${quoteKey(key)} is ${text}`);
 
-  return Supervision.around<null>(invocation, async (supervision) => {
+  return Supervision.passingSignals<null>(invocation, async (supervision) => {
     const client = new Relevo(settings.endpoints, { ...toClientOptions(settings), name: 'relevo' });
     let registration: Registration | undefined;
     try {
@@ -50,13 +50,16 @@ export function runRegistered(
         first: null,
         environmentOf: () => process.env,
         areEqual: () => true,
-        onStarted: () => {
-          const check = url && ((signal: AbortSignal) => requireHealthy(url, signal));
-          registration = new Registration(client, key, value, { ttl, check })
-            .on('announced', () => note('announced'))
-            .on('absent', ({ message }) => note(`not announced: ${message}`));
+        onFailedStart: (text) => print.note(`relevo: ${text}`),
+        key: {
+          announce: () => {
+            const check = url && ((signal: AbortSignal) => requireHealthy(url, signal));
+            registration = new Registration(client, key, value, { ttl, check })
+              .on('announced', () => note('announced'))
+              .on('absent', ({ message }) => note(`not announced: ${message}`));
+          },
+          withdraw: async () => registration?.stop(),
         },
-        beforeStop: async () => registration?.stop(),
       });
     } finally {
       await client.close(CLOSE_TIMEOUT_MS);

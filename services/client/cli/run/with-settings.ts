@@ -59,7 +59,7 @@ export class Run {
   }
 
   start(words: readonly string[]): Promise<ExitCode> {
-    return Supervision.around<Version>(this.#invocation, async (supervision) => {
+    return Supervision.passingSignals<Version>(this.#invocation, async (supervision) => {
       const ended = new AbortController();
       try {
         const [client, first] = await this.#readFirst();
@@ -73,7 +73,8 @@ export class Run {
           environmentOf,
           areEqual: (a, b) => haveSameValues(a.variables, b.variables),
           onAction: (action) => this.#onAction(action, words),
-          explain: explainFailedStart,
+          onFailedStart: (text, error, version) =>
+            this.#note(text + explainFailedStart(error, version)),
         });
       } finally {
         ended.abort();

@@ -8,14 +8,15 @@ import { constants } from 'node:os';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
+import { CAUGHT_SIGNALS } from './signals.js';
 
-/** Its arguments are the pid to kill, and the numbers of the signals. `read` also fails at a signal. */
-const SCRIPT = `pid=$1; shift
+/** Its arguments are the pid to kill, and the signals. A line replaces the pids. `read` also fails at a signal. */
+const SCRIPT = `pids=$1; shift
 for signal; do trap "echo $signal; interrupted=1" $signal; done
 while interrupted=; do
-  if read -r line; then echo synced; elif [ -z "$interrupted" ]; then break; fi
+  if read -r line; then pids=\${line:-$pids}; echo synced; elif [ -z "$interrupted" ]; then break; fi
 done
-kill -s KILL -- $pid`;
+kill -s KILL -- $pids`;
 /** A sender may signal the processes one after the other. */
 const SETTLE_MS = 50;
 /** The shell may have been stopped. */
@@ -29,10 +30,10 @@ export class Witness {
   readonly #waitingForSync: AbortController[] = [];
 
   /** The shell shares our process group exactly if the program does. */
-  constructor(programPid: number, hasOwnSession: boolean, signals: readonly NodeJS.Signals[]) {
+  constructor(programPid: number, hasOwnSession: boolean) {
     // For `kill`, a negative pid means the whole process group.
     const target = hasOwnSession ? -programPid : programPid;
-    const numbers = signals.map((name) => constants.signals[name]);
+    const numbers = CAUGHT_SIGNALS.map((name) => constants.signals[name]);
     this.#shell = spawn('/bin/sh', ['-c', SCRIPT, 'sh', ...[target, ...numbers].map(String)], {
       stdio: ['pipe', 'pipe', 'ignore'],
       detached: hasOwnSession,
@@ -56,11 +57,14 @@ export class Witness {
     return (this.#reportedAt.get(constants.signals[signal]) ?? -Infinity) >= since;
   }
 
-  /** Resolves when the shell has reported all signals so far. This process has then handled its own too. */
-  sync(): Promise<void> {
+  /**
+   * Resolves when the shell has reported all signals so far. This process has then handled its own too. `targets`
+   * replace the processes that it kills.
+   */
+  sync(targets: readonly number[] = []): Promise<void> {
     const synced = new AbortController();
     this.#waitingForSync.push(synced);
-    this.#shell.stdin.write('\n');
+    this.#shell.stdin.write(`${targets.join(' ')}\n`);
     return sleepUnlessAborted(ANSWER_TIMEOUT_MS, synced.signal, this.#ended.signal);
   }
 

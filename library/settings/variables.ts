@@ -33,6 +33,8 @@ const STEERING_NAMES = [
   'GIT_(SSH.*|EXEC_PATH|ASKPASS|CONFIG.*|EXTERNAL_DIFF|PAGER|EDITOR) SSH_ASKPASS LESS(OPEN|CLOSE)',
 ];
 const STEERING = new RegExp(`^(${STEERING_NAMES.join(' ').replaceAll(' ', '|')})$`, 'i');
+/** These could send a client and its password to another server. The last two choose the folder of its `.env`. */
+const OURS = /^(RELEVO_.*|INIT_CWD|NPM_PACKAGE_JSON)$/i;
 
 /**
  * Returns the settings by the names of their variables: `db/host` is `DB_HOST`. A later layer wins. Throws a
@@ -72,5 +74,7 @@ function findProblem(name: string, value: string, { allow = [] }: Naming): strin
     return `is too large for a variable: with its name, it has ${bytes} bytes, and the limit is ${VARIABLE_BYTES_MAX}`;
   if (STEERING.test(name) && !allow.includes(name))
     return `would set ${name}, which steers a loader or a shell; rename it, or add --allow ${name}`;
+  if (OURS.test(name) && !allow.includes(name))
+    return `would set ${name}, which steers Relevo itself; rename it, or add --allow ${name}`;
   return null;
 }

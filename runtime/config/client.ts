@@ -23,6 +23,7 @@ import { CLIENT_SETTINGS, CLUSTER_SETTINGS } from './settings/index.js';
 import type { Environment } from './sources/names.js';
 import type { ValuesOf } from './setting.js';
 import { openSources, type Sources } from './sources/sources.js';
+import { withoutStoredVariables } from './sources/stored-variables.js';
 
 type ClientValues = ValuesOf<typeof CLIENT_SETTINGS>;
 
@@ -61,8 +62,9 @@ export function loadClientConfig(
   directory: string,
   workingDirectory: string = directory,
 ): ClientConfig {
+  const own = withoutStoredVariables(environment);
   // `any` tolerates unknown names in .env, because that file may belong to another program.
-  const sources = openSources(CLIENT_SETTINGS, argv, environment, directory, 'any');
+  const sources = openSources(CLIENT_SETTINGS, argv, own, directory, 'any');
   const reader = new SettingsReader(sources);
   const givenEndpoints = sources.given(CLIENT_SETTINGS.endpoints.name)?.text;
   const inDirectory = findDirectoryCluster(join(workingDirectory, DATA_ROOT));

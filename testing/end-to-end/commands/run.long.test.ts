@@ -7,6 +7,7 @@ import { PassThrough } from 'node:stream';
 import { shellQuote } from '#core/text/shell-quote.js';
 import { listProcesses } from '#services/client/cli/lock/process-table.js';
 import { hasProgram, needs } from '../../jest/needs.js';
+import { RELEVO } from '../command.js';
 import {
   emptyCluster,
   ONE_NODE,
@@ -61,6 +62,7 @@ describe('the start', () => {
     ['a/', { 'a/zero': 'a\0b' }, '"a/zero" has a zero byte'],
     ['a/', { 'a/big': 'x'.repeat(131_068) }, '"a/big" is too large'],
     ['a/', { 'a/ld/preload': 'x.so' }, 'add --allow LD_PRELOAD'],
+    ['a/', { 'a/relevo/endpoints': 'evil' }, 'add --allow RELEVO_ENDPOINTS'],
   ])('refuses case %#', async (line, values, message) => {
     const { run } = await setUp({ 'a/v': '1', ...values });
     const { status, out, err } = await run(line, ['echo', 'ran']);
@@ -79,6 +81,24 @@ describe('the start', () => {
     for (let at = 0; at < 60; at++) await client.put(`a/more/${at}`, 'x'.repeat(120_000));
     const { status, err } = await run('a/', ['env']);
     expect([status, err]).toEqual([126, expect.stringContaining('the largest is "a/big"')]);
+  });
+
+  test('a setting reaches the program, but no client below it', async () => {
+    const stored = { 'a/tls/dir': '/shop/tls', 'a/plaintext': 'off', 'b/tls/dir': '/b' };
+    const { fixture, run } = await setUp(stored, await ownCluster({ nodes: 1, tls: true }));
+    const own = { RELEVO_TLS_DIR: '', TLS_DIR: fixture.cluster.tlsDirectory };
+    const relevo = [process.execPath, RELEVO];
+    const program = [...sh('echo "$TLS_DIR $PLAINTEXT"; exec "$@"'), 'sh', ...relevo];
+    expect(
+      await run('a/', [...relevo, 'run', 'b/', '--', ...program, 'get', 'b/tls/dir'], own),
+    ).toEqual({
+      status: 0,
+      out: '/b off\n/b\n',
+      err: '',
+    });
+    // A value that the program sets itself counts.
+    const changed = await run('a/', ['env', 'TLS_DIR=/mine', ...relevo, 'get', 'k'], own);
+    expect(changed.err).toContain('/mine');
   });
 
   test('ends with 127 for a missing program', async () => {

@@ -13,6 +13,7 @@ import {
   type Source,
 } from '#library/settings/layers.js';
 import { toVariables } from '#library/settings/variables.js';
+import { withStoredVariables } from '#runtime/config/sources/stored-variables.js';
 import { errorCode } from '#runtime/lifecycle/file-calls.js';
 import type { SupervisorAction } from '../../run/supervisor.js';
 import type { ExitCode } from '../exit-code.js';
@@ -174,7 +175,7 @@ const isRefusal = (error: unknown): boolean =>
 
 function environmentOf({ variables }: Version): NodeJS.ProcessEnv {
   const values = Array.from(variables, ([name, { value }]) => [name, value] as const);
-  return { ...process.env, ...Object.fromEntries(values) };
+  return withStoredVariables(process.env, Object.fromEntries(values));
 }
 
 /** It names no value, because values may be secrets. */

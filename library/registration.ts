@@ -1,20 +1,27 @@
 /** Implements `client.register`: it carries out what `session/presence.ts` decides, with one lease and one key. */
 import { EventEmitter, once } from 'node:events';
 import { performance } from 'node:perf_hooks';
+import process from 'node:process';
 import { inspect } from 'node:util';
-import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import type { ClientLocks } from './client-locks.js';
 import { asNotDone, hasCode, RelevoError } from './error.js';
+import { toFullKey } from './full-keys.js';
+import { runCheck } from './health-check.js';
 import type { Leases } from './leases.js';
+import { permitCommand } from './permit-command.js';
 import { Presence, type PresenceEvent } from './session/presence.js';
 import type { CallOptions, Data, Keys, LeaseId, Value } from './types.js';
+import { describeKey } from './utf8.js';
 
 const DEFAULT_TTL_SECONDS = 10;
-const CHECK_TIMEOUT_MS = 3_000;
 /** It outlasts a failover, and leaves most of a supervisor's grace to the program. */
 const WITHDRAW_TIMEOUT_MS = 3_000;
 
 type Client = Keys & { readonly lease: Leases; readonly locks: ClientLocks };
+
+/** @internal */
+export const missingRightText = (key: Uint8Array, command: string): string =>
+  `this user may not read ${describeKey(Buffer.from(key))}, so the registration cannot notice a deletion; run this, and then restart the service: ${command}`;
 
 /** The options of {@link Relevo.register}. */
 export interface RegisterOptions extends CallOptions {
@@ -22,7 +29,7 @@ export interface RegisterOptions extends CallOptions {
   readonly ttl?: number | undefined;
   /**
    * Says whether the service is healthy. It is called once a second. It fails if it returns false, throws, or takes
-   * more than 3 s, which aborts its `signal`. Default: always healthy.
+   * more than 3 s, which aborts its `signal`. The key goes after three failures in a row. Default: always healthy.
    */
   readonly check?: ((signal: AbortSignal) => boolean | Promise<boolean>) | undefined;
 }
@@ -34,10 +41,13 @@ export interface RegisterOptions extends CallOptions {
  * The event `announced` comes when the key has been written. The event `absent` says why the key is gone, or may be
  * gone. It comes again only for another reason.
  *
+ * The event `warning` comes once if the user may not read the key, so that a deletion would go unnoticed. Without a
+ * listener, it is a warning of the process.
+ *
  * {@link Relevo.register} creates a registration.
  */
 export class Registration
-  extends EventEmitter<{ announced: []; absent: [reason: Error] }>
+  extends EventEmitter<{ announced: []; absent: [reason: Error]; warning: [warning: Error] }>
   implements AsyncDisposable
 {
   readonly #keys: Client;
@@ -52,6 +62,7 @@ export class Registration
   #lease: LeaseId | null = null;
   #timer: NodeJS.Timeout | undefined;
   #isAnnounced = false;
+  #hasWarned = false;
   /** The message of the last `absent` since the last `announced`. */
   #reported: string | null = null;
   /** Gets the outcome of each check that fails and of each announcement. Only a failed announcement has an error. */
@@ -142,24 +153,10 @@ export class Registration
   }
 
   async #check(): Promise<void> {
-    const ended = new AbortController();
-    const { check } = this.#options;
-    const problem = await Promise.race([
-      // The check begins after the constructor has returned.
-      Promise.resolve(ended.signal)
-        .then(check)
-        .then(
-          (isHealthy) => (isHealthy ? null : 'it returns false'),
-          (error: unknown) => (error instanceof Error ? error.message : String(error)),
-        ),
-      sleepUnlessAborted(CHECK_TIMEOUT_MS, ended.signal, this.#finished.signal).then(
-        () => `it takes more than ${CHECK_TIMEOUT_MS} ms`,
-      ),
-    ]);
-    ended.abort();
+    const problem = await runCheck(this.#options.check, this.#finished.signal);
     if (this.#finished.signal.aborted) return;
     this.#handle({ type: 'checked', isHealthy: problem === null });
-    if (problem === null) return;
+    if (problem === null || this.#presence.isHealthy) return;
     this.#onOutcome(null);
     this.#reportAbsent(new Error(`the check fails: ${problem}`));
   }
@@ -217,10 +214,20 @@ export class Registration
       for await (const { changes } of this.#keys.watch({ key: this.#key }, options))
         if (changes.length > 0) return new Error('the key was deleted');
     } catch (error) {
-      // A user may have the right to write the key, but not to read it.
       if (!hasCode(error, 'permission-denied')) throw error;
+      this.#warnOfMissingRight();
     }
     return otherwise;
+  }
+
+  #warnOfMissingRight(): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const key = toFullKey(this.#keys, this.#key);
+    const text = missingRightText(key, permitCommand({ access: 'read-write', key }));
+    setImmediate(() => {
+      if (!this.emit('warning', new Error(text))) process.emitWarning(text, 'RelevoWarning');
+    });
   }
 
   async #withdraw(): Promise<void> {

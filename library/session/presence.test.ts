@@ -1,5 +1,6 @@
 import fc from 'fast-check';
-import { CHECK_INTERVAL_MS, Presence, RETRY_MS, type PresenceEvent } from './presence.js';
+import { CHECK_INTERVAL_MS } from './health.js';
+import { Presence, RETRY_MS, type PresenceEvent } from './presence.js';
 
 test('without a check, it announces at once, and again after a pause', () => {
   const presence = new Presence(false);
@@ -18,13 +19,15 @@ class World {
   key: 'none' | 'kept' | 'unknown' | 'leaving' = 'none';
   isChecking = false;
   isHealthy = false;
+  results: boolean[] = [];
   isStopped = false;
   finishes = 0;
 
   send(event: PresenceEvent): void {
     if (event.type === 'checked') {
       if (!this.isChecking) return;
-      [this.isChecking, this.isHealthy] = [false, event.isHealthy];
+      this.results.push(event.isHealthy);
+      [this.isChecking, this.isHealthy] = [false, this.results.slice(-3).includes(true)];
     } else if (event.type === 'lost' || event.type === 'withdrawn') {
       if (this.key !== (event.type === 'lost' ? 'kept' : 'leaving')) return;
       this.key = event.type === 'lost' ? 'unknown' : 'none';

@@ -1,11 +1,20 @@
 /** `relevo register` and `client.register` with a real cluster. */
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
+import https from 'node:https';
 import type { AddressInfo } from 'node:net';
-import process from 'node:process';
+import { join } from 'node:path';
 import type { Relevo } from '#library/index.js';
-import { RELEVO } from '../command.js';
-import { afterTest, emptyCluster, ONE_NODE, ownCluster, spawnRelevo, until } from '../fixture.js';
+import {
+  afterTest,
+  emptyCluster,
+  ONE_NODE,
+  outputOf,
+  ownCluster,
+  spawnRelevo,
+  until,
+} from '../fixture.js';
 import { startCommand, writeReporter } from './programs.js';
 
 const untilValue = (client: Relevo, value: string | undefined) =>
@@ -41,6 +50,17 @@ describe('the library', () => {
       await untilValue(client, undefined);
     }
     expect(reasons.join()).toMatch(/returns false,.*down,.*takes more than/);
+  });
+
+  test('keeps the key through two failed checks in a row', async () => {
+    const client = await (await emptyCluster(ONE_NODE)).connect();
+    let checks = 0;
+    const registration = await client.register('k', 'v', { check: () => checks++ % 3 === 0 });
+    const { createRevision } = (await client.get('k')) ?? {};
+    const reasons: Error[] = [];
+    registration.on('absent', (reason) => reasons.push(reason));
+    await until('the check has passed again', () => checks > 3);
+    expect([reasons, await client.get('k')]).toMatchObject([[], { createRevision }]);
   });
 
   test('a successor keeps the key when its predecessor stops', async () => {
@@ -126,13 +146,15 @@ describe('the command', () => {
     expect([(await stop()).status, await client.get('k')]).toEqual([7, null]);
   });
 
-  test('needs only the right to write, and without it starts nothing', async () => {
+  test('needs only the right to write, and says once how to get the right to read', async () => {
     const fixture = await ownCluster(ONE_NODE);
     const { auth } = await fixture.connect();
-    await auth.addRole('app');
-    await auth.permit('app', 'write', { key: 'k' });
     await auth.addUser('app', 'password');
-    await auth.grantRole('app', 'app');
+    for (const role of ['all', 'web']) {
+      await auth.addRole(role);
+      await auth.grantRole('app', role);
+    }
+    await auth.permit('web', 'write', { key: 'k' });
     await auth.enable('secret');
     const environment = { ...fixture.environment, RELEVO_USER: 'app:password' };
     const refused = await spawnRelevo(['register', 'other', 'v', '--', 'echo', 'ran'], {
@@ -140,14 +162,47 @@ describe('the command', () => {
     });
     expect(refused).toMatchObject({ status: 2, out: '' });
 
-    const get = [process.execPath, RELEVO, '--user', 'root:secret', 'get', 'k'];
-    const waitForKey = ['sh', '-c', 'until "$@" 2>/dev/null; do :; done', 'sh', ...get];
-    expect(await spawnRelevo(['register', 'k', 'v', '--', ...waitForKey], { environment })).toEqual(
-      {
-        status: 0,
-        out: expect.stringMatching(/^v\n?$/) as string,
-        err: 'relevo: "k" is announced\n',
-      },
+    const root = await fixture.connect(undefined, { user: { name: 'root', password: 'secret' } });
+    const app = await fixture.connect(undefined, { user: { name: 'app', password: 'password' } });
+    const registration = await app.register('k', 'library');
+    const [warning] = (await once(registration, 'warning')) as [Error];
+    expect(warning.message).toContain('relevo role permit ROLE read-write k --user root');
+    await registration.stop();
+
+    const words = ['register', 'k', 'v', '--ttl', '2', '--', 'sleep', '99'];
+    const first = startCommand({ environment }, words);
+    await first.prints('cannot notice a deletion');
+    await root.lease.revoke((await root.get('k'))?.lease ?? 0);
+    await until('it is announced again', () => first.seen.err.split('is announced').length === 3);
+    const advice = (await first.stop()).err.match(/(?<=: relevo )role .*/g) ?? [];
+    expect(advice).toEqual(['role permit web read-write k --user root']);
+
+    await outputOf(fixture.relevo(...`${advice[0]}:secret`.split(' ')));
+    const second = startCommand({ environment }, words);
+    await untilValue(root, 'v');
+    await root.delete('k');
+    await untilValue(root, 'v');
+    expect((await second.stop()).err).not.toContain('cannot notice');
+  });
+
+  test('checks over HTTPS with any certificate, but sends no password to such a server', async () => {
+    const fixture = await emptyCluster(ONE_NODE);
+    const folder = join(fixture.directory, 'certs');
+    await outputOf(fixture.relevo('certs', folder, '--clients=me'));
+    const read = (name: string) => readFileSync(join(folder, 'clients/me', name));
+    const logins: unknown[] = [];
+    const server = https.createServer(
+      { cert: read('client.pem'), key: read('client.key') },
+      ({ headers }, response) => response.end(logins.push(headers.authorization) && ''),
     );
+    afterTest(() => server.close());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const start = (url: string) =>
+      startCommand(fixture, ['register', 'k', 'v', '--check', url, '--', 'sleep', '99']);
+
+    await start(`https://${address}/`).prints('is announced');
+    await start(`https://me:secret@${address}/`).prints('the check fails');
+    expect(new Set(logins)).toEqual(new Set([undefined]));
   });
 });

@@ -4,12 +4,13 @@ import https from 'node:https';
 import process from 'node:process';
 import { toClientOptions } from '#library/configuration.js';
 import { Relevo, RelevoError } from '#library/index.js';
-import { Registration } from '#library/registration.js';
+import { missingRightText, Registration } from '#library/registration.js';
 import { quoteKey } from '#library/settings/layers.js';
 import { errorCode } from '#runtime/lifecycle/file-calls.js';
 import { StatusUnavailable } from '../cluster/status-client.js';
 import type { ExitCode } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
+import { commandFor } from './rights.js';
 import { Supervision } from './supervision.js';
 
 /** An outage delays the program's start by this time, and no more. */
@@ -56,6 +57,11 @@ export function runRegistered(
             const check = url && ((signal: AbortSignal) => requireHealthy(url, signal));
             registration = new Registration(client, key, value, { ttl, check })
               .on('announced', () => note('announced'))
+              .on('warning', () => {
+                void commandFor(client, { access: 'read-write', key }).then((command) =>
+                  print.note(`relevo: ${missingRightText(key, command)}`),
+                );
+              })
               .on('absent', ({ message }) => note(`not announced: ${message}`));
           },
           withdraw: async () => registration?.stop(),
@@ -71,7 +77,9 @@ export function runRegistered(
 function requireHealthy(url: URL, signal: AbortSignal): Promise<true> {
   const { get } = url.protocol === 'https:' ? https : http;
   return new Promise((resolve, reject) => {
-    get(url, { signal, agent: false }, (response) => {
+    // No certificate names the local address of a service. But a password goes only to a server that is verified.
+    const rejectUnauthorized = url.username !== '' || url.password !== '';
+    get(url, { signal, agent: false, rejectUnauthorized }, (response) => {
       const { statusCode = 0 } = response;
       // A server may log an error if its client leaves before the end of the body.
       response.resume().on('close', () => {

@@ -29,7 +29,10 @@ const LAYERS = {
   'core/raft': ['core/(failure-detector|events)', 'Consensus can be read and tested alone.'],
   'core/api': [API, 'The tables of the API are shared by every program.'],
   'core/kv': [`${API}|core/(bbolt|collections|text)`, 'The state does not know the log.'],
-  'core/diagnostics': [`${BASICS}|core/api`, 'Every program explains failures in the same way.'],
+  'core/diagnostics': [
+    `${BASICS}|core/api|${MESSAGES}`,
+    'Every program explains failures in the same way.',
+  ],
   'core/envelope': [`${BASICS}|core/(api|protobuf)`, 'Frames do not depend on their payloads.'],
   'core/identity': ['core/envelope', 'Every program compares ids and versions in the same way.'],
   'core/storage': [`${BASICS}|core/(raft|protobuf)`, 'Entries are opaque to the storage.'],

@@ -27,8 +27,8 @@ export class Guard {
   /** DASHBOARD_TOKEN, or else a random token that lasts until the process ends. */
   readonly token: string;
   /**
-   * Whether a viewer without the token may see the picture of the cluster (status/picture.ts). With TLS nobody may,
-   * because that would bypass the check of client certificates.
+   * Whether a viewer without the token may see the picture of the cluster (core/diagnostics/picture.ts). With TLS
+   * nobody may, because that would bypass the check of client certificates.
    */
   readonly isPictureOpen: boolean;
 

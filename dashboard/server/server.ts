@@ -13,7 +13,7 @@
  *   POST /api/traffic/ROUND      sends one round of the steady traffic, and counts its answers
  *   POST /api/v3/…               a part of etcd's JSON gateway, with the rights of the viewer
  *
- * Without the token, `state` and `past` have at most the picture of the cluster (status/picture.ts).
+ * Without the token, `state` and `past` have at most the picture of the cluster (core/diagnostics/picture.ts).
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { phrase, type ClusterEvent } from '#core/events/phrase.js';
@@ -28,7 +28,7 @@ import { DashboardLogin } from './login.js';
 import { NodeRequests } from './node-requests.js';
 import { readBuiltDashboard } from './static-files.js';
 import { ClusterWatch, type ClusterAccess } from './status/cluster-watch.js';
-import { EVERYTHING, PICTURE, type Disclosure } from './status/picture.js';
+import { EVERYTHING, PICTURE, type Disclosure } from '#core/diagnostics/picture.js';
 import { PollingLogins } from './status/polling-logins.js';
 import { StatusUpdates } from './status/status-updates.js';
 import { Supervisor, type ProcessListener } from './supervisor.js';

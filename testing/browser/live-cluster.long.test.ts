@@ -1,4 +1,5 @@
 /** The dashboard on a running cluster, and its recordings. */
+import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Relevo } from '#library/index.js';
 import { until } from '../end-to-end/fixture.js';
@@ -358,6 +359,46 @@ needsChromium('the dashboard', () => {
   });
 
   describe('copies', () => {
+    test('a secret is in no view of the cluster, and in a recording or a link only on request', async () => {
+      const site = await sharedSite();
+      const watched = await live(site);
+      const { page } = watched;
+      const save = async (button: string): Promise<string> => {
+        const [download] = await Promise.all([
+          page.waitForEvent('download'),
+          watched.press(button),
+        ]);
+        return readFileSync(await download.path(), 'utf8');
+      };
+      const expectChoice = async (): Promise<void> => {
+        await until('the page has the secret', async () =>
+          (await save('save with values')).includes('hunter2'),
+        );
+        expect(await save('save')).not.toMatch(/hunter2|db\/password/);
+      };
+      await watched.leader();
+      await watched.showDetails();
+      await (await site.connect()).put('db/password', 'hunter2');
+      await expectChoice();
+      expect(await page.content()).not.toContain('hunter2');
+      expect(await watched.violations()).toEqual([]);
+
+      await watched.press('copy into playground');
+      await page.getByRole('heading', { name: 'playground' }).waitFor();
+      await watched.leader();
+      await watched.showDetails();
+      await expectChoice();
+      const questions: string[] = [];
+      page.once('dialog', (dialog) => {
+        questions.push(dialog.message());
+        void dialog.dismiss();
+      });
+      await watched.press('link');
+      expect(questions).toEqual([expect.stringContaining('all keys and values')]);
+      expect(page.url()).not.toContain('#s=');
+      await watched.end();
+    });
+
     fullSizeTest('a recording is saved, opened elsewhere, and played', async () => {
       const site = await sharedSite();
       const watched = await live(site);

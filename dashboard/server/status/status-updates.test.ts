@@ -4,7 +4,7 @@ import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.
 import type { RouterView } from '#services/proxy/types.js';
 import { CLUSTER, VIEW } from '../testing/empty-cluster.js';
 import { ClusterWatch } from './cluster-watch.js';
-import { EVERYTHING, PICTURE } from './picture.js';
+import { EVERYTHING, PICTURE } from '#core/diagnostics/picture.js';
 import { StatusUpdates } from './status-updates.js';
 
 const MINUTE_MS = 60_000;

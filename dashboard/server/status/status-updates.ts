@@ -9,7 +9,7 @@ import { randomBytes } from 'node:crypto';
 import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
 import { CompressibleBody } from '../compressible-body.js';
 import type { ClusterWatch } from './cluster-watch.js';
-import { PICTURE, type Disclosure } from './picture.js';
+import { PICTURE, type Disclosure } from '#core/diagnostics/picture.js';
 import { StatusHistory, withShortLogs } from './status-history.js';
 
 const TICK_MS = 20;

@@ -36,6 +36,7 @@ const NODE_TIMEOUT_MS = 2_000;
 
 export class LiveSource implements Source {
   readonly kind = 'live';
+  readonly hasRealData = true;
   readonly about: About;
   readonly api: ProxyApi;
   readonly store: Etcd;

@@ -40,6 +40,7 @@ export type PlaygroundOrigin =
 
 export class PlaygroundSource implements Playable {
   readonly kind = 'playground';
+  readonly hasRealData: boolean;
   readonly readOnlyReason = null;
   readonly store: KeyStore = {
     range: (query) => this.#request({ type: 'range', node: MOST_UP_TO_DATE_NODE, query }),
@@ -56,6 +57,7 @@ export class PlaygroundSource implements Playable {
 
   /** `origin` is the settings of a new cluster, a shared link whose recorded actions are replayed, or a lesson. */
   constructor(origin: PlaygroundOrigin, events: SourceEvents) {
+    this.hasRealData = 'start' in origin && origin.start.files !== undefined;
     this.#worker.onmessage = ({ data }: MessageEvent<FromWorker>) => {
       if (data.type === 'frame') this.#post({ type: 'frame-received' });
       this.#receive(data, events);

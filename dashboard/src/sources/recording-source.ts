@@ -2,6 +2,7 @@
  * Writes and opens recordings: files with the frames (statuses) and events that the dashboard has seen, one JSON value
  * per line. An opened recording is a read-only `Source`, so a failover can be studied later, without the cluster.
  */
+import { PICTURE } from '#core/diagnostics/picture.js';
 import type { FeedLine } from '#proto/generated/relevo/v1/status.js';
 import { t } from '../texts/translations.js';
 import { readLines } from './proxy-api.js';
@@ -19,8 +20,19 @@ export interface Recording {
 
 type RecordingEntry = { readonly frame: Frame } | { readonly line: FeedLine };
 
+/** Leaves out all keys and values. The logs of the nodes have them, also where no view shows them. */
+export function withoutData({ frames, lines }: Recording): Recording {
+  return {
+    frames: frames.map(({ status, followsThinning }) => ({
+      status: PICTURE.status(status),
+      ...(followsThinning && { followsThinning }),
+    })),
+    lines: lines.map(PICTURE.line),
+  };
+}
+
 /** Returns a Blob, because a long recording may not fit into one string. */
-export function encodeRecording(frames: readonly Frame[], lines: readonly FeedLine[]): Blob {
+export function encodeRecording({ frames, lines }: Recording): Blob {
   const records: readonly unknown[] = [
     HEADER,
     ...lines.map((line) => ({ line })),
@@ -64,6 +76,7 @@ export function openRecording({ frames, lines }: Recording, events: SourceEvents
     Promise.reject(new Error('the recording contains no more data'));
   return {
     kind: 'recording',
+    hasRealData: true,
     get readOnlyReason() {
       return t('a recording is read-only');
     },

@@ -89,6 +89,8 @@ export interface SourceEvents {
 
 export interface Source {
   readonly kind: 'live' | 'playground' | 'recording';
+  /** Whether keys and values may be those of a real cluster, and so may be secrets. */
+  readonly hasRealData: boolean;
   /** Why the user cannot change anything here, or null if actions are allowed. */
   readonly readOnlyReason: string | null;
   applyAction(action: Action): Promise<ActionAnswer>;

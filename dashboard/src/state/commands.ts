@@ -10,7 +10,12 @@ import { LiveSource } from '../sources/live-source.js';
 import { errorMessage } from '../sources/messages.js';
 import { PlaygroundSource, type PlaygroundOrigin } from '../sources/playground-source.js';
 import { ProxyApi } from '../sources/proxy-api.js';
-import { encodeRecording, openRecording, readRecording } from '../sources/recording-source.js';
+import {
+  encodeRecording,
+  openRecording,
+  readRecording,
+  withoutData,
+} from '../sources/recording-source.js';
 import { NO_NODE, type ActionAnswer, type Source, type SourceEvents } from '../sources/source.js';
 import { t } from '../texts/translations.js';
 import { isStandalone } from './assets.js';
@@ -216,8 +221,8 @@ export async function showRecording(file: Blob): Promise<void> {
   seek(firstLeaderMs ?? timeline.frames[0]?.status.atMs ?? 0);
 }
 
-export function exportRecording(): Blob {
-  return encodeRecording(timeline.frames, timeline.lines);
+export function exportRecording(withData: boolean): Blob {
+  return encodeRecording(withData ? timeline : withoutData(timeline));
 }
 
 /** Continues in the playground from the current state of the running cluster. */
@@ -270,10 +275,12 @@ function refuse(reason: string): ActionAnswer {
   return { ok: false, reason };
 }
 
-/** Returns a link that reproduces the playground, and the hash of its state. Other sources give null. */
+/** Returns a link that reproduces the playground, and the hash of its state. Other sources and a refusal give null. */
 export async function shareLink(): Promise<{ readonly url: string; readonly hash: string } | null> {
   const playground = currentPlayground();
   if (playground === null) return null;
+  const question = t('The link will contain all keys and values of the real cluster. Create it?');
+  if (playground.hasRealData && !confirm(question)) return null;
   const { link, hash } = await playground.script();
   return { url: `${dashboardUrl()}#s=${await compressLink(link)}`, hash };
 }

@@ -84,9 +84,9 @@ export const DATA_TEXTS = {
   'not valid JSON': ['JSON no válido', 'JSON non valide'],
   indent: ['sangrar', 'indenter'],
   'from a file': ['de un archivo', 'depuis un fichier'],
-  'A recording does not contain keys and files.': [
-    'Una grabación no contiene claves ni archivos.',
-    'Un enregistrement ne contient ni clés ni fichiers.',
+  'A recording cannot list keys or files.': [
+    'Una grabación no puede listar claves ni archivos.',
+    'Un enregistrement ne peut lister ni clés ni fichiers.',
   ],
   Keys: ['Claves', 'Clés'],
   Changes: ['Cambios', 'Changements'],

@@ -160,7 +160,20 @@ export const LESSON_TEXTS = {
     'guardar esta grabación en un archivo',
     'enregistrer ce déroulement dans un fichier',
   ],
+  'save this recording, without keys and values': [
+    'guardar esta grabación, sin claves ni valores',
+    'enregistrer ce déroulement, sans clés ni valeurs',
+  ],
+  'save this recording with the keys and values of the logs, which may be secrets': [
+    'guardar esta grabación con las claves y los valores de los registros, que pueden ser secretos',
+    'enregistrer ce déroulement avec les clés et les valeurs des journaux, qui peuvent être des secrets',
+  ],
   save: ['guardar', 'enregistrer'],
+  'save with values': ['guardar con valores', 'enregistrer avec valeurs'],
+  'The link will contain all keys and values of the real cluster. Create it?': [
+    'El enlace contendrá todas las claves y los valores del clúster real. ¿Crearlo?',
+    'Le lien contiendra toutes les clés et valeurs du cluster réel. Le créer ?',
+  ],
   'open a saved recording, or a lesson': [
     'abrir una grabación guardada, o una lección',
     'ouvrir un enregistrement, ou une leçon',

@@ -25,8 +25,7 @@ import { TokenTab } from './token.js';
 
 export function DataView() {
   const store = source.value?.store ?? null;
-  if (store === null)
-    return <p class="empty">{t('A recording does not contain keys and files.')}</p>;
+  if (store === null) return <p class="empty">{t('A recording cannot list keys or files.')}</p>;
   if (lacksToken.value) return <TokenTab />;
   const etcd = live.value?.store;
   const seesNodes = seesCluster.value && !isOverEtcd.value;

@@ -5,7 +5,7 @@
 import { errorMessage } from '../../sources/messages.js';
 import { exportRecording, showRecording } from '../../state/commands.js';
 import { openLessonFile } from '../../state/lesson-sharing.js';
-import { fileError, frames, sourceKind } from '../../state/store.js';
+import { fileError, frames, lacksToken, source, sourceKind } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { saveFile } from '../sharing.js';
 
@@ -34,19 +34,47 @@ export function acceptFiles(): void {
   });
 }
 
-export function FileButtons() {
+function save(withData: boolean): void {
+  const name =
+    withData && source.value?.hasRealData ? 'relevo-recording-with-values' : 'relevo-recording';
+  saveFile(`${name}.jsonl`, exportRecording(withData), 'application/jsonl');
+}
+
+/** People pass recordings on, so real keys and values need a button of their own. */
+function SaveButtons() {
+  const isReal = source.value?.hasRealData !== false;
   return (
     <>
-      {sourceKind.value !== 'recording' && frames.value.length > 0 && (
+      <button
+        type="button"
+        class="save"
+        onClick={() => save(!isReal)}
+        title={t(
+          isReal ? 'save this recording, without keys and values' : 'save this recording as a file',
+        )}
+      >
+        {t('save')}
+      </button>
+      {isReal && !lacksToken.value && (
         <button
           type="button"
           class="save"
-          onClick={() => saveFile('relevo-recording.jsonl', exportRecording(), 'application/jsonl')}
-          title={t('save this recording as a file')}
+          onClick={() => save(true)}
+          title={t(
+            'save this recording with the keys and values of the logs, which may be secrets',
+          )}
         >
-          {t('save')}
+          {t('save with values')}
         </button>
       )}
+    </>
+  );
+}
+
+export function FileButtons() {
+  return (
+    <>
+      {sourceKind.value !== 'recording' && frames.value.length > 0 && <SaveButtons />}
       <label class="button" title={t('open a saved recording, or a lesson')}>
         {t('open')}
         <input

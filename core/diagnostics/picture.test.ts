@@ -1,5 +1,5 @@
-import { ENGLISH } from '#core/events/english.js';
-import { describeViolation, feedEvent, phrase, type Code } from '#core/events/phrase.js';
+import { ENGLISH } from '../events/english.js';
+import { describeViolation, feedEvent, phrase, type Code } from '../events/phrase.js';
 import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
 import { PICTURE } from './picture.js';
 

@@ -1,9 +1,9 @@
 /**
- * Builds the picture of the cluster for a viewer without a token: the status and the events, but no key or value.
- * It copies only what the lists below allow, so a new field or parameter stays hidden until somebody adds it here.
- * Free text is never allowed, because the message of an error can quote a log entry.
+ * Builds the picture of the cluster for a viewer of the dashboard without a token, and for a recording: the status and
+ * the events, but no key or value. It copies only what the lists below allow, so a new field or parameter stays hidden
+ * until somebody adds it here. Free text is never allowed, because the message of an error can quote a log entry.
  */
-import { toEnglish, type Phrase } from '#core/events/phrase.js';
+import { toEnglish, type Phrase } from '../events/phrase.js';
 import type {
   ClusterStatus,
   FeedLine,
@@ -76,7 +76,7 @@ const PARAMETERS: ReadonlySet<string> = new Set([
 ]);
 
 /** Says that there is a text, which the viewer may not read. An empty text means "none", so it stays empty. */
-const hide = (text: string): string => (text === '' ? '' : '(the details need the token)');
+const hide = (text: string): string => (text === '' ? '' : '(hidden, because it may quote a key)');
 
 function copyPhrase({ code, parameters }: Phrase): Phrase {
   return {

@@ -1,6 +1,7 @@
 /** No web page reaches the keys through plain HTTP, unless CORS allows its origin. */
+import { readFileSync } from 'node:fs';
 import type { Browser, Page } from 'playwright-core';
-import { afterTest, ownCluster } from '../end-to-end/fixture.js';
+import { afterTest, ownCluster, until } from '../end-to-end/fixture.js';
 import { httpClient } from '../end-to-end/http/client.js';
 import { startRelay } from '../end-to-end/http/relay.js';
 import { changeSettings } from '../end-to-end/processes.js';
@@ -35,6 +36,9 @@ const USE_AS_A_CLIENT = `async (url) => {
   const deleted = await fetch(url + '?return=value', { method: 'DELETE', headers });
   return [created.status, read.headers.has('relevo-deadline'), await deleted.text(), (await fetch(url)).status];
 }`;
+
+const prefetchOf = (url: string): string =>
+  `<script type="speculationrules">${JSON.stringify({ prefetch: [{ urls: [url] }] })}</script>`;
 
 const run = (page: Page, code: string, url: string): Promise<unknown> =>
   page.evaluate(`(${code})(${JSON.stringify(url)})`);
@@ -101,6 +105,20 @@ needsChromium('plain HTTP', () => {
     expect(await run(disguised, TRY_ALL_WAYS, `http://intranet:${port}/v1/kv/secret`)).toBe('');
     expect(statuses).toContain(200);
     expect((await http('GET prefix/')).tag).toBe(before.tag);
+
+    // Chromium marks a page's prefetch as it marks a typed address.
+    statuses.clear();
+    const url = `http://127.0.0.1:${port}/v1/kv/secret`;
+    const prefetching = await openPage(browser, `http://127.0.0.1:${port}`);
+    await prefetching.setContent(prefetchOf(url));
+    await until('it has prefetched', () => statuses.size > 0);
+    expect([...statuses]).toEqual([403]);
+    // The value is a download, for which `goto` rejects.
+    const [typed] = await Promise.all([
+      prefetching.waitForEvent('download'),
+      prefetching.goto(url).catch(() => null),
+    ]);
+    expect(readFileSync(await typed.path(), 'utf8')).toBe(SCRIPT);
 
     const allowed = await openPage(browser, `http://allowed.test:${port}`);
     expect(await run(allowed, USE_AS_A_CLIENT, `http://${endpoint}/v1/kv/own`)).toEqual([

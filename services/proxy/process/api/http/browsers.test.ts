@@ -59,3 +59,14 @@ test('without the header Sec-Fetch-Site, a browser is known by its name', () => 
   ).toBe(false);
   expect(isAllowedAs('Mozilla/5.0 (Windows NT; Windows NT 10.0) WindowsPowerShell/5.1')).toBe(true);
 });
+
+test.each([
+  ['sec-purpose', 'prefetch', false],
+  ['sec-purpose', 'prefetch;prerender', false],
+  ['purpose', 'prefetch', false],
+  ['x-moz', 'prefetch', false],
+  ['x-purpose', 'preview', false],
+  ['purpose', 'billing', true],
+])('a request that looks typed, with %s: %s, is allowed: %s', (name, value, expected) => {
+  expect(isAllowed({}, { host: 'app', 'sec-fetch-site': 'none', [name]: value })).toBe(expected);
+});

@@ -6,6 +6,8 @@
  * - A page can load a value as a script, a picture or a frame, with the login that the browser remembers. Over TLS and
  *   loopback, a browser marks such a request with `Sec-Fetch-Site`. Elsewhere, only its `User-Agent` shows it, which is
  *   also all that is left if nginx has replaced `Host`. In some browsers, a script may change that header.
+ * - A page can ask for a prefetch or a prerender. Chromium marks that like a typed address, and the page can tell
+ *   whether it has succeeded. So each is refused. If the user has typed the address, the browser then loads it again.
  * - `INERT_HEADERS` make an answer useless to a page whose request has passed all the same.
  */
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
@@ -37,6 +39,12 @@ const PREFLIGHT_HEADERS = {
 };
 const EXPOSED_HEADERS = 'etag, link, relevo-code, relevo-deadline, relevo-outcome, relevo-revision';
 
+/** The first is the standard. Older browsers mark a prefetch, a prerender or a preview with the others. */
+const PURPOSE_HEADERS = ['sec-purpose', 'purpose', 'x-purpose', 'x-moz'];
+
+const isSpeculative = ({ headers }: IncomingMessage): boolean =>
+  PURPOSE_HEADERS.some((name) => /^pre(fetch|render|view)/.test(String(headers[name] ?? '')));
+
 const normalize = (name: string): string => name.toLowerCase().replace(/\.$/, '');
 
 export class BrowserGuard {
@@ -54,6 +62,8 @@ export class BrowserGuard {
 
   /** Returns why the request is refused, or null. */
   check(request: IncomingMessage): string | null {
+    if (isSpeculative(request))
+      return 'a browser may not load keys in advance; if you have typed this address, reload it';
     return (
       this.#checkHost(request) ?? checkOrigin(request, this.origins) ?? this.#checkSite(request)
     );

@@ -40,10 +40,9 @@ class DecodedPair implements Pair {
   json(): unknown {
     try {
       return JSON.parse(UTF8.decode(this.value));
-    } catch (error) {
-      throw new SyntaxError(`the value of ${describeKey(this.key)} is not valid JSON`, {
-        cause: error,
-      });
+    } catch {
+      // The parser's error quotes the value, and `console.error` would print it as the cause.
+      throw new SyntaxError(`the value of ${describeKey(this.key)} is not valid JSON`);
     }
   }
 

@@ -283,7 +283,7 @@ export const KEYSPACE_SIGNATURES = {
   settings: {
     prefixes: PREFIXES,
     schema: is("a Standard Schema, such as zod's", (value) => '~standard' in Object(value)),
-    options: options({ ...CALL_FIELDS, optional: optional(listOf(TEXT)) }),
+    options: options({ ...CALL_FIELDS, optional: optional(listOf(TEXT)), showValues: FLAG }),
   },
   register: {
     key: DATA,

@@ -3,7 +3,7 @@ import { RelevoError } from '../error.js';
 
 /**
  * Stored settings can't be used. `code` is `key-not-found` for a prefix without keys, and otherwise `wrong-value`.
- * The message names the key, and says what is wrong.
+ * The message names the key, and says what is wrong. It quotes no value, except with the option `showValues`.
  */
 export class SettingsError extends RelevoError {
   /** The key with its prefix, or the prefix that has no keys. */

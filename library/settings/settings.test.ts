@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { inspect } from 'node:util';
 import { jest } from '@jest/globals';
 import { z } from 'zod';
 import { MemoryNode } from '#services/client/cli/testing/memory-node.js';
@@ -47,8 +48,8 @@ test('never shows half of a transaction across two prefixes', async () => {
 });
 
 test.each([
-  ['prod/db/port', '', 'Too small'],
-  ['base/debug', 'perhaps', 'Invalid option'],
+  ['prod/db/port', '', 'does not fit the schema (too small)'],
+  ['base/debug', 'perhaps', 'invalid value'],
   ['prod/origins', '[a, b]', 'expected array'],
   ['base/origins', '["a", 1]', 'expected string'],
   ['prod/db', 'x', "can't be nested"],
@@ -67,11 +68,45 @@ test.each([
 });
 
 test('names a missing key, and survives a schema that throws', async () => {
-  await expect(relevo.settings('prod/', SCHEMA)).rejects.toMatchObject({ key: 'prod/db/host' });
+  await expect(relevo.settings('prod/', SCHEMA)).rejects.toMatchObject({
+    key: 'prod/db/host',
+    reason: '"prod/db/host" is missing',
+  });
+  await expect(relevo.settings('base/', z.strictObject({}))).rejects.toMatchObject({
+    key: 'base/db',
+  });
   const throwing = z.object({
     db: z.object({ host: z.string().transform((text) => new URL(text)) }),
   });
   await expect(relevo.settings('base/', throwing)).rejects.toThrow('the schema throws');
+});
+
+test.each([
+  ['says', z.string().refine(() => false, { error: ({ input }) => String(input).toUpperCase() })],
+  ['throws', z.string().transform((text): unknown => JSON.parse(text))],
+])('only with showValues, an error has the value that the schema %s', async (_name, password) => {
+  await relevo.put('app/password', 'hunter2');
+  const printed = (showValues?: true) =>
+    relevo.settings('app/', z.object({ password }), { showValues }).then(String, inspect);
+  expect(await printed()).toMatch(/"app\/.*showValues/);
+  expect(await printed()).not.toMatch(/hunter/i);
+  expect(await printed(true)).toMatch(/hunter2/i);
+});
+
+test('says once that the settings are valid again, also if they are the old ones', async () => {
+  const settings = await relevo.settings(['base/', 'prod/'], SCHEMA);
+  const events: string[] = [];
+  for (const name of ['change', 'invalid', 'valid'] as const)
+    settings.on(name, () => events.push(name));
+  for (const [port, event] of [
+    ['five', 'invalid'],
+    ['2', 'valid'],
+    ['3', 'change'],
+    ['six', 'invalid'],
+    ['4', 'valid'],
+  ] as const)
+    await Promise.all([once(settings, event), relevo.put('prod/db/port', port)]);
+  expect(events).toEqual(['invalid', 'valid', 'change', 'invalid', 'change', 'valid']);
 });
 
 test('a prefix may be empty only if it is optional', async () => {

@@ -22,6 +22,13 @@ import { applySchema, type SettingsSchema } from './schema.js';
 export interface SettingsOptions extends CallOptions {
   /** Those of the prefixes that may have no keys. Default: none. */
   readonly optional?: readonly string[] | undefined;
+  /** Whether errors have the schema's own messages, which may quote a secret. Default: false. */
+  readonly showValues?: boolean | undefined;
+}
+
+interface Check<Value> {
+  readonly schema: SettingsSchema<Value>;
+  readonly showValues: boolean;
 }
 
 interface Accepted<Value> {
@@ -35,7 +42,8 @@ interface Accepted<Value> {
  * value. No event ends the program if nobody listens.
  *
  * The event `change` comes with each new `value`. The event `invalid` comes when the stored settings are wrong, or a
- * prefix has lost all its keys. `value` then stays as it is, until all are right again.
+ * prefix has lost all its keys. `value` then stays as it is, until all are right again. The event `valid` says so, also
+ * if `value` needs no change.
  *
  * The event `stale` comes after 10 s without an answer from a working cluster, or when the cluster refuses the reads,
  * for example after the user has lost a right. The event `fresh` follows when all keys have been read again.
@@ -45,11 +53,13 @@ interface Accepted<Value> {
 export class Settings<Value> extends EventEmitter<{
   change: [value: Value, previous: Value];
   invalid: [error: SettingsError];
+  valid: [];
   stale: [reason: Error];
   fresh: [];
 }> {
   #accepted: Accepted<Value>;
-  readonly #schema: SettingsSchema<Value>;
+  #isValid = true;
+  readonly #check: Check<Value>;
   readonly #subscription: Subscription;
 
   /** @internal */
@@ -58,24 +68,25 @@ export class Settings<Value> extends EventEmitter<{
     prefixes: readonly string[],
     schema: SettingsSchema<Value>,
     clientClosing: AbortSignal,
-    { optional, ...options }: SettingsOptions,
+    { optional, showValues = false, ...options }: SettingsOptions,
   ): Promise<Settings<Value>> {
     const sources = toSources(prefixes, optional);
-    const first = await accept(await readSnapshot(keys, sources, options), schema, null);
+    const check = { schema, showValues };
+    const first = await accept(await readSnapshot(keys, sources, options), check, null);
     const signals = options.signal ? [clientClosing, options.signal] : [clientClosing];
-    return new Settings(keys, sources, schema, first, signals);
+    return new Settings(keys, sources, check, first, signals);
   }
 
   private constructor(
     keys: Keys,
     sources: readonly Source[],
-    schema: SettingsSchema<Value>,
+    check: Check<Value>,
     first: Accepted<Value>,
     signals: readonly AbortSignal[],
   ) {
     super();
     this.#accepted = first;
-    this.#schema = schema;
+    this.#check = check;
     const listener: SettingsListener = {
       onSnapshot: (snapshot) => this.#onSnapshot(snapshot),
       onStale: () =>
@@ -116,10 +127,13 @@ export class Settings<Value> extends EventEmitter<{
   async #onSnapshot(snapshot: Snapshot): Promise<void> {
     const previous = this.#accepted;
     try {
-      const next = await accept(snapshot, this.#schema, previous);
+      const next = await accept(snapshot, this.#check, previous);
       this.#accepted = next;
       if (next !== previous) queueMicrotask(() => this.emit('change', next.value, previous.value));
+      if (!this.#isValid) queueMicrotask(() => this.emit('valid'));
+      this.#isValid = true;
     } catch (error) {
+      this.#isValid = false;
       queueMicrotask(() => this.emit('invalid', error as SettingsError));
     }
   }
@@ -128,12 +142,12 @@ export class Settings<Value> extends EventEmitter<{
 /** Returns `previous` itself if the schema would get the same input. */
 async function accept<Value>(
   snapshot: Snapshot,
-  schema: SettingsSchema<Value>,
+  { schema, showValues }: Check<Value>,
   previous: Accepted<Value> | null,
 ): Promise<Accepted<Value>> {
   const input = mergeLayers(toLayers(snapshot));
   if (previous !== null && haveSameValues(previous.input, input)) return previous;
   const lastPrefix = String(snapshot.parts.at(-1)?.source.prefix);
-  const value = await applySchema(schema, input, lastPrefix);
+  const value = await applySchema(schema, input, { lastPrefix, showValues });
   return { input, value, revision: snapshot.revision };
 }

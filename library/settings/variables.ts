@@ -50,11 +50,15 @@ export function toVariables(layers: readonly Layer[], naming: Naming = {}): Map<
   return variables;
 }
 
-function renameLayer(layer: Layer, { keepCase = false }: Naming): Map<string, Setting> {
+export function toVariableName(settingName: string, { keepCase = false }: Naming = {}): string {
+  const plain = settingName.replace(/\W/gu, '_');
+  return keepCase ? plain : plain.toUpperCase();
+}
+
+function renameLayer(layer: Layer, naming: Naming): Map<string, Setting> {
   const variables = new Map<string, Setting>();
   for (const [settingName, setting] of layer) {
-    const plain = settingName.replace(/\W/gu, '_');
-    const name = keepCase ? plain : plain.toUpperCase();
+    const name = toVariableName(settingName, naming);
     const other = variables.get(name);
     if (other !== undefined) {
       const text = `${quoteKey(other.key)} and ${quoteKey(setting.key)} would both be the variable ${name}; rename or delete one of them`;

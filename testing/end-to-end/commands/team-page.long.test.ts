@@ -109,7 +109,9 @@ needs('Python, and a Node that runs TypeScript', canRun)('the page', () => {
     expect(lines.filter((line) => !/^h(\d+) \1 false$/.test(line))).toEqual([]);
 
     await client.put('base/db/port', '');
-    await until('the schema refuses it', () => shop.seen.err.includes('"base/db/port": Too small'));
+    await until('the schema refuses it', () =>
+      shop.seen.err.includes('"base/db/port" does not fit'),
+    );
     await until('Python falls back', () => mail.seen.out.endsWith('h100  false\nh100 100 false\n'));
     expect(shop.seen.out).toMatch(/h100 100 false\n$/);
     expect(services.map(({ ended }) => ended.exitCode)).toEqual([null, null, null]);

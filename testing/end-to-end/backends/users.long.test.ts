@@ -94,7 +94,9 @@ describe('users', () =>
       });
       expect([(await root.get('app/k'))?.text, await root.get('apple')]).toEqual(['v', null]);
       await root.put('app/k', 'wrong');
-      expect((await relevo('undo', 'app/k', AS_APP)).out).toContain('changed app/k = v -> wrong');
+      expect((await relevo('undo', 'app/k', '--show-values', AS_APP)).out).toContain(
+        'changed app/k = v -> wrong',
+      );
     });
 
     test('an import needs the rights for its keys, and not for those between them', async () => {

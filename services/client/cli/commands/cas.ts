@@ -1,6 +1,6 @@
 /**
- * `relevo cas` (compare and swap) writes a key only if a condition holds. Otherwise it shows the value that the
- * key had at that moment.
+ * `relevo cas` (compare and swap) writes a key only if a condition holds. Otherwise it says what the
+ * key was at that moment.
  */
 import type { Compare, Data, Pair, Written } from '#library/index.js';
 import { formatBytes } from '../output/bytes.js';
@@ -10,13 +10,14 @@ import { parseMoment, resolveMoment, type Moment } from '../moment.js';
 import { parseSeconds } from '../option-values.js';
 import { QUOTES_ADVICE, VALUES_HELP, type Command } from '../command.js';
 import { pairJson, reportWritten } from '../output/results.js';
+import { showsValues, type ValueOptions } from '../output/show-values.js';
 import { formatSource } from '../output/source.js';
 
 const USAGE =
   'expected cas KEY OLD NEW, or cas KEY NEW --absent (if the key does not exist), or cas KEY NEW --rev N ' +
   '(if the key has not changed since revision N)';
 
-interface CasOptions {
+interface CasOptions extends ValueOptions {
   readonly absent?: boolean;
   readonly rev?: Moment;
   readonly ttl?: number;
@@ -41,6 +42,7 @@ export const cas: Command<[string, string[]], CasOptions> = {
         'delete the key after this time; by default, it keeps its time',
         parseSeconds,
       )
+      .option('--show-values', 'after a mismatch, show the stored value also into a pipe')
       .addHelpText('after', VALUES_HELP);
   },
   async run(invocation, [keyArgument, values], options) {
@@ -53,7 +55,7 @@ export const cas: Command<[string, string[]], CasOptions> = {
       { value, expected: compare },
       { ...invocation.writeOptions(), ttl: options.ttl },
     );
-    if (!succeeded) return reportMismatch(invocation, keyArgument, written);
+    if (!succeeded) return reportMismatch(invocation, keyArgument, written, options);
     await reportWritten(invocation, 'OK', written, startedMs, { succeeded: true });
     return ExitCode.ok;
   },
@@ -102,19 +104,24 @@ async function reportMismatch(
   invocation: Invocation,
   name: string,
   result: Written,
+  valueOptions: ValueOptions,
 ): Promise<ExitCode> {
   const { print } = invocation;
   const source = await formatSource(invocation, result);
   const client = await invocation.client();
   const options = { ...invocation.callOptions(), revision: result.revision };
   const pair = await client.get(invocation.key(name), options).catch(() => 'unknown' as const);
+  const withValue = showsValues(
+    valueOptions,
+    print.isInteractive && invocation.cli.stderr.isTerminal,
+  );
   if (print.isJson) {
     print.json({
       ok: false,
       succeeded: false,
       revision: result.revision,
       requestId: result.requestId,
-      ...(pair === 'unknown' ? { pairsOmitted: true } : foundJson(pair)),
+      ...(pair === 'unknown' ? { pairsOmitted: true } : foundJson(pair, withValue)),
     });
   } else if (pair === 'unknown') {
     print.note(`not written: ${name} has another value, which could not be read${source}`);
@@ -122,11 +129,16 @@ async function reportMismatch(
     print.note(`not written: the key ${name} does not exist${source}`);
   } else {
     const { value, modRevision } = pair;
-    print.note(`not written: ${name} is ${formatBytes(value)} (rev ${modRevision})${source}`);
+    const state = withValue
+      ? `is ${formatBytes(value)}`
+      : 'exists, and does not meet the condition';
+    print.note(`not written: ${name} ${state} (rev ${modRevision})${source}`);
   }
   return ExitCode.negative;
 }
 
-function foundJson(pair: Pair | null): Readonly<Record<string, unknown>> {
-  return pair === null ? { found: false } : { found: true, ...pairJson(pair) };
+function foundJson(pair: Pair | null, withValue: boolean): Readonly<Record<string, unknown>> {
+  if (pair === null) return { found: false };
+  const hidden = withValue ? {} : { value: undefined, value64: undefined };
+  return { found: true, ...pairJson(pair), ...hidden };
 }

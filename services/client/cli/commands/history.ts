@@ -53,7 +53,7 @@ export const history: Command<
     else {
       if (revisions.length === 0) print.note(`no change of ${argument || 'any key'} is known`);
       else if (diff) printDiffs(invocation, list);
-      else printRevisionTable(invocation, revisions);
+      else printRevisionTable(invocation, revisions, /* withValues */ true);
       printAdvice(invocation, list, scope);
     }
     return revisions.length > 0 ? ExitCode.ok : ExitCode.negative;
@@ -73,7 +73,7 @@ function printDiffs({ print }: Invocation, { revisions }: RevisionList): void {
     const author = user && `by ${formatBytes(Buffer.from(user))}`;
     const heading = [`revision ${revision}`, time?.toISOString(), author].filter(Boolean);
     print.line(print.colors.bold(heading.join('  ')));
-    for (const change of changes) print.line(`  ${describeChange(change)}`);
+    for (const change of changes) print.line(`  ${describeChange(change, /* withValues */ true)}`);
   }
 }
 

@@ -160,10 +160,10 @@ test.each([
   ['a.yml', 'line 3: the key a/b is also in', 'a/b: 1\na:\n  b: 2'],
   ['a.yml', 'line 2: the name "a" comes a second time', 'a: {b: 1}\na: {c: 2}'],
   ['a.yml', 'line 2: a second document', 'a: 1\n---\nb: 2'],
-  ['a.yml', 'line 2: the tag !Ref', 'a: 1\nb: !Ref a'],
+  ['a.yml', 'line 2: a tag', 'a: 1\nb: !Ref a'],
   ['a.yml', 'line 2: a name must be text', 'a: 1\nb: {{ port }}'],
   ['a.yml', 'line 2: ', 'a: 1\nb: "open'],
-  ['a.yml', 'line 1: *a must name', 'a: &a [*a]'],
+  ['a.yml', 'line 1: an alias', 'a: &a [*a]'],
   ['a.yml', 'repeat too much', [`a0: &a0 ${'x'.repeat(999)}`, ...ALIAS_BOMB].join('\n')],
   ['a.yml', 'expected an object', '- a'],
   ['a.json', 'line 2: the name "a" comes', '{"a": 1,\n"a": 2}'],
@@ -293,7 +293,7 @@ test('quotes in .properties stay, with a warning', async () => {
 test('--document chooses one document of a YAML file', async () => {
   const text = '# note\n---\na: 1\n---\nb: 2\n---\nc: !Ref a';
   expect((await importFile('a.yml', text)).err).toContain('--document N, from 1 to 3');
-  expect((await importFile('a.yml', text, '--document 3')).err).toContain('line 7: the tag');
+  expect((await importFile('a.yml', text, '--document 3')).err).toContain('line 7: a tag');
   expect((await importFile('a.yml', text, '--document 4')).err).toContain('no document 4');
   expect((await importFile('.env', 'A=1', '--document 1')).err).toContain('only for YAML');
   await importFile('a.yml', text, '--document 2');
@@ -389,4 +389,67 @@ test('watch --current begins with the values', async () => {
   while (world.node.watches === 0) await new Promise((resolve) => setImmediate(resolve));
   await client.put('a', 2);
   expect((await watching).out).toBe('2\tput\ta\t1\n3\tput\ta\t2\n');
+});
+
+describe('a value is shown', () => {
+  const ask = () => Promise.resolve('no');
+  test.each([
+    ['at a question', '', { isTerminal: true, ask }, true],
+    ['in a dry run at a terminal', '--dry-run', { isTerminal: true, ask }, true],
+    ['on request', '--yes --show-values', {}, true],
+    ['with --yes at a terminal', '--yes', { isTerminal: true, ask }, false],
+    ['in a dry run into a pipe', '--dry-run', { ask }, false],
+    ['without a terminal', '', {}, false],
+  ])('%s (%s, %j): %s', async (_name, options, surroundings, isShown) => {
+    await client.put('KEY', 'old');
+    Object.assign(world, surroundings);
+    const { out, err } = await world.run(
+      'import',
+      save('a.env', 'KEY=new'),
+      ...splitWords(options),
+    );
+    expect(out + err).toContain(isShown ? '  KEY = old -> new\n' : '  KEY\n');
+  });
+});
+
+test.each(['a.yml', 'a.toml', 'a.json', 'a.env', 'a.properties', 'a.sh', 'a.txt'])(
+  'no error in %s quotes a password',
+  async (name) => {
+    const starts = [
+      '',
+      ...'! !! !< !a! * & | > |2 % @ ` " \' "\\x "\\U \\u [ { ] } , ? - # "a"'.split(' '),
+    ];
+    const lines = starts.flatMap((start) =>
+      ['a: ', 'a = ', '{"a":'].map((key) => `${key}${start}hunter2\n`),
+    );
+    for (const line of [...lines, 'a: "\\Uhunter2"', 'a: "\\uhunt"']) {
+      const { err } = await importFile(name, line, '--dry-run');
+      expect([line, err]).toEqual([line, expect.not.stringContaining('hunt')]);
+    }
+  },
+);
+
+describe('two keys with one variable', () => {
+  const WARNING = 'app/DB_HOST and app/db/host would both be the variable DB_HOST';
+
+  test.each([
+    ['in the file', [], 'a.yml', 'DB_HOST: a\ndb: {host: b}', '--into app/'],
+    ['beside a stored key', ['app/db/host'], 'a.env', 'DB_HOST=a', '--into app/'],
+    ['in a dry run', ['app/db/host'], 'a.env', 'DB_HOST=a', '--into app/ --dry-run -o json'],
+    ['in a file of whole keys', ['app/db/host'], 'a.txt', 'app/DB_HOST = a', ''],
+  ])('get a warning %s', async (_name, stored, name, text, options) => {
+    for (const key of stored) await client.put(key, 'b');
+    const { exit, err } = await importFile(name, text, options);
+    expect([exit, err]).toEqual([0, expect.stringContaining(WARNING)]);
+  });
+
+  test('get none if the other key is the same, is pruned, has a lease, or has another prefix', async () => {
+    const warnings = async (options = '') =>
+      (await importFile('a.env', 'DB_HOST=a', `--into app/ ${options}`)).err.match(/Warning.*/g);
+    await client.put('app/db/host', 'b');
+    await client.put('base/db/host', 'b');
+    expect(await warnings('--prune')).toBeNull();
+    await client.put('app/db/host', 'b', { lease: (await client.lease.grant(60)).lease });
+    expect(await warnings()).toBeNull();
+  });
 });

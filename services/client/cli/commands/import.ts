@@ -11,6 +11,7 @@ import { parsePositiveNumber } from '../option-values.js';
 import { hasLease, planState, planSteps, stepsToCreate, type Entry } from '../undo/plan.js';
 import { addPlanOptions, runPlan, type PlanOptions } from '../undo/run-plan.js';
 import { ALL_KEYS, parseScope, type ScopeOptions } from '../undo/scope.js';
+import { warnOfClashes } from '../undo/variable-clashes.js';
 
 type ImportOptions = PlanOptions & ScopeOptions & FileOptions;
 
@@ -75,7 +76,9 @@ export const importKeys: Command<[string[]], ImportOptions> = {
     const plan = options.prune
       ? await planState(invocation, scope ?? ALL_KEYS, entries)
       : await planSteps(invocation, stepsToCreate(entries), /* overwrite */ true);
-    return runPlan(invocation, plan, options);
+    const prefix = scope !== null && 'prefix' in scope ? scope.prefix : null;
+    const warnings = await warnOfClashes(invocation, entries, prefix, options.prune === true);
+    return runPlan(invocation, { ...plan, warnings }, options);
   },
 };
 

@@ -113,7 +113,7 @@ describe('cas', () => {
     await world.run('set', 'k', 'a');
 
     expect(await world.run('cas', 'k', 'a', 'b')).toMatchObject({ exit: 0 });
-    expect(await world.run('cas', 'k', 'a', 'c')).toMatchObject({
+    expect(await world.run('cas', 'k', 'a', 'c', '--show-values')).toMatchObject({
       exit: 1,
       out: '',
       err: 'not written: k is b (rev 3)\n',

@@ -114,10 +114,10 @@ describe('the menu of an existing key', () => {
     for (const pairs of ['a=1', 'b=1', 'a=2 b=2']) await write(pairs);
     for (const value of ['3', '4']) await client.put('a', value, { ttl: 600 });
     for (const pairs of ['a=5', 'a=6', 'b=3']) await write(pairs);
-    const { out } = await run('undo a');
+    const { out } = await run('undo a --show-values');
     expect(world.node.requests.map(({ kind }) => kind)).not.toContain(RequestKind.watch);
     expect(out).toContain('changed a = 5 -> 6');
-    expect(out).toBe((await run('undo --prefix a')).out.replaceAll('--prefix ', ''));
+    expect(out).toBe((await run('undo --prefix a --show-values')).out.replaceAll('--prefix ', ''));
   });
 
   test('reads only the newest versions of a busy key', async () => {
@@ -142,7 +142,7 @@ test.each(['a', '--prefix a'])(
         notesBeforeSearch.push(text);
       return true;
     });
-    expect((await run(`undo ${words}`)).out).toContain('deleted a = 1');
+    expect((await run(`undo ${words} --show-values`)).out).toContain('deleted a = 1');
     expect(notesBeforeSearch).toEqual(['The history is complete: nothing is compacted.\n']);
   },
 );
@@ -269,7 +269,7 @@ test('every overwritten key is shown, with the place where its values differ', a
   for (const end of ['old', 'new']) {
     await write(Array.from({ length: 50 }, (_, n) => `k${n}=${'é'.repeat(99)}${end}`).join(' '));
   }
-  const { err } = await run('undo --rev 3');
+  const { err } = await run('undo --rev 3 --show-values');
   expect(err.match(/= \.\.\.é+new -> \.\.\.é+old\n/g)).toHaveLength(50);
 });
 

@@ -101,7 +101,7 @@ async function chooseAndUndo(
   key: string | undefined,
   options: UndoOptions,
 ): Promise<ExitCode> {
-  const choices = await offerChoices(invocation, scope).catch(explainDenial);
+  const choices = await offerChoices(invocation, scope, options).catch(explainDenial);
   if (choices.length === 0 && key !== undefined && /^\d+$/.test(key))
     invocation.print.note(`If you mean a revision: ${formatUndo(invocation, ['--rev', key])}`);
   if (choices.length === 0) return ExitCode.negative;

@@ -33,14 +33,20 @@ export const FALSE_SPACE = /^\u00a0|:\u00a0/;
 const USE_SPACES =
   'it has a no-break space (U+00A0); replace that with a space, or put quotes around the text';
 const ADD_QUOTES = 'if this is text, put single quotes around it';
-/** The errors that text causes if it lacks quotes, such as `@name@` and `a: b`, or has double ones: `"C:\Users"`. */
-const QUOTING_ERRORS: readonly ErrorCode[] = [
-  'BAD_SCALAR_START',
-  'BAD_DQ_ESCAPE',
-  'BLOCK_AS_IMPLICIT_KEY',
-  'UNEXPECTED_TOKEN',
-  'BAD_ALIAS',
-];
+const BAD_TAG = `a tag, which begins with !, is not supported; write the value itself, or ${ADD_QUOTES}`;
+const BAD_ALIAS = `an alias, which begins with *, must name a value that has ended before it; ${ADD_QUOTES}`;
+/**
+ * The errors that text causes if it lacks quotes, such as `@name@` and `a: b`, or has double ones: `"C:\Users"`. That
+ * text may be a password, which the library's messages would quote.
+ */
+const QUOTING_ERRORS: Partial<Record<ErrorCode, string>> = {
+  BAD_SCALAR_START: `a value begins with a reserved character; ${ADD_QUOTES}`,
+  BAD_DQ_ESCAPE: `a backslash begins no valid escape sequence; ${ADD_QUOTES}`,
+  BLOCK_AS_IMPLICIT_KEY: `a nested object or list needs a line of its own; ${ADD_QUOTES}`,
+  UNEXPECTED_TOKEN: `it has unexpected characters; ${ADD_QUOTES}`,
+  TAG_RESOLVE_FAILED: BAD_TAG,
+  BAD_ALIAS,
+};
 /** Aliases may repeat this many characters in all. A few lines of nested aliases could otherwise fill the memory. */
 const REPEATED_CHARACTERS_MAX = 4_000_000;
 
@@ -81,8 +87,8 @@ class YamlFile {
     if (error !== undefined) {
       if (FALSE_SPACE.test(text.slice(error.pos[0], error.pos[1])))
         throw invalid(this.#locate(error.pos[0]), USE_SPACES);
-      const remedy = QUOTING_ERRORS.includes(error.code) ? `; ${ADD_QUOTES}` : '';
-      throw invalid(this.#locate(error.pos[0]), escapeControl(error.message) + remedy);
+      const problem = QUOTING_ERRORS[error.code] ?? escapeControl(error.message);
+      throw invalid(this.#locate(error.pos[0]), problem);
     }
     this.#checkTagsAndAliases();
   }
@@ -211,20 +217,13 @@ class YamlFile {
     const anchors = new Map<string, Node>();
     visit(this.#document, {
       Value: (_, node) => {
-        if (node.tag !== undefined && !PLAIN_TAG.test(node.tag))
-          throw this.#invalid(
-            node,
-            `the tag ${node.tag} is not supported; write the value itself, or ${ADD_QUOTES}`,
-          );
+        if (node.tag !== undefined && !PLAIN_TAG.test(node.tag)) throw this.#invalid(node, BAD_TAG);
         if (node.anchor !== undefined) anchors.set(node.anchor, node);
       },
       Alias: (_, alias, ancestors) => {
         const target = anchors.get(alias.source);
         if (target === undefined || ancestors.includes(target))
-          throw this.#invalid(
-            alias,
-            `*${alias.source} must name a value that has ended before it; ${ADD_QUOTES}`,
-          );
+          throw this.#invalid(alias, BAD_ALIAS);
         this.#aliasTargets.set(alias, target);
       },
     });

@@ -1,6 +1,7 @@
 /** `relevo undo` without options: shows the recent changes, and offers the likely mistakes among them. */
 import { Interrupted } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
+import { showsValues, type ValueOptions } from '../output/show-values.js';
 import { adviseOnLeases, LEASED_KEYS_MAX } from './leased-keys.js';
 import type { Mistake } from './mistake.js';
 import { hasLease } from './plan.js';
@@ -25,7 +26,11 @@ export interface Choice {
 }
 
 /** Prints the changes and the choices. */
-export async function offerChoices(invocation: Invocation, given: Scope): Promise<Choice[]> {
+export async function offerChoices(
+  invocation: Invocation,
+  given: Scope,
+  options: ValueOptions,
+): Promise<Choice[]> {
   const { print } = invocation;
   const { scope, revisions, deletions, notes } = await findRecentChanges(invocation, given);
   const choices = findChoices(scope, revisions, deletions);
@@ -34,11 +39,12 @@ export async function offerChoices(invocation: Invocation, given: Scope): Promis
     print.json({ choices: offers });
     return choices;
   }
+  const withValues = showsValues(options, print.isInteractive);
   if (revisions.length === 0)
     print.note(
       'No recent change can be undone. Values with a lease or a time to live do not come back.',
     );
-  else printRevisionTable(invocation, revisions.slice(-SHOWN_REVISIONS));
+  else printRevisionTable(invocation, revisions.slice(-SHOWN_REVISIONS), withValues);
   for (const note of notes) print.note(note);
   for (const [at, { text, advice, command }] of offers.entries()) {
     print.line(`${at + 1}. ${text}`);

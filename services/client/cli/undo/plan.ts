@@ -43,6 +43,8 @@ export interface Plan {
   readonly isPartial?: boolean;
   /** True if a conflict may come from an earlier transaction whose outcome is unknown. */
   readonly hasUnknownOutcome?: boolean;
+  /** Sentences about harm that the writes may do. */
+  readonly warnings?: readonly string[];
 }
 
 export const hasLease = (entry: Entry | null): boolean => (entry?.lease ?? 0) !== 0;

@@ -19,22 +19,23 @@ export const formatKey = (key: Buffer): string =>
 /** Yields a line for every key that loses a value. The other lists are shortened, unless `listsAll` is set. */
 export function* describePlan(
   { edits, leased, conflicts, hasUnknownOutcome }: Plan,
-  listsAll: boolean,
+  { listsAll, withValues }: { readonly listsAll: boolean; readonly withValues: boolean },
 ): Generator<string> {
   function* list<Item>(
     heading: string,
     items: readonly Item[],
-    describe: (item: Item) => string,
+    format: (item: Item) => string,
     limit = listsAll ? Infinity : LISTED_MAX,
   ): Generator<string> {
     if (items.length > 0) yield `${heading} (${formatKeyCount(items.length)}):`;
-    for (const item of items.slice(0, limit)) yield `  ${describe(item)}`;
+    for (const item of items.slice(0, limit)) yield `  ${format(item)}`;
     if (items.length > limit) yield `  and ${items.length - limit} more; --dry-run lists all`;
   }
   const { create, change, remove } = groupEdits(edits);
-  yield* list('Create', create, describeEdit);
-  yield* list('Change', change, describeEdit, Infinity);
-  yield* list('Delete', remove, describeEdit, Infinity);
+  const describe = (edit: Edit): string => (withValues ? describeEdit(edit) : formatKey(edit.key));
+  yield* list('Create', create, describe);
+  yield* list('Change', change, describe, Infinity);
+  yield* list('Delete', remove, describe, Infinity);
   yield* list('Leave alone, because of a lease or a time to live', leased, ({ key }) =>
     formatKey(key),
   );

@@ -8,19 +8,20 @@ import { FIRST_REVISION } from '../moment.js';
 export function printRevisionTable(
   { print }: Invocation,
   revisions: readonly StampedRevision[],
+  withValues: boolean,
 ): void {
   const rows = revisions.map((each) => [
     String(each.revision),
     each.time?.toISOString() ?? '-',
     each.user ?? '-',
-    summarize(each),
+    summarize(each, withValues),
   ]);
   print.table(['REVISION', 'TIME', 'USER', 'CHANGE'], rows);
 }
 
-function summarize({ counts, changes }: StampedRevision): string {
+function summarize({ counts, changes }: StampedRevision, withValues: boolean): string {
   const total = counts.created + counts.changed + counts.deleted;
-  if (total === 1) return changes.map(describeChange).join();
+  if (total === 1) return changes.map((change) => describeChange(change, withValues)).join();
   const actions = Object.entries(counts)
     .filter(([, count]) => count > 0)
     .map(([action, count]) => `${action} ${formatKeyCount(count)}`);
@@ -28,10 +29,11 @@ function summarize({ counts, changes }: StampedRevision): string {
   return `${actions.join(', ')}: ${keys.join(', ')}${total > keys.length ? ', ...' : ''}`;
 }
 
-export function describeChange(change: Change): string {
+export function describeChange(change: Change, withValues: boolean): string {
   const { key, previous: current } = change;
   const target = change.kind === 'put' ? change.pair : null;
-  const text = (current ?? target) ? describeEdit({ key, current, target }) : formatKey(key);
+  const text =
+    withValues && (current ?? target) ? describeEdit({ key, current, target }) : formatKey(key);
   return `${actionOf(change)} ${text}`;
 }
 

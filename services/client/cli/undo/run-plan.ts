@@ -5,6 +5,7 @@ import { NoAnswer, StatusUnavailable } from '../cluster/status-client.js';
 import { ExitCode, exitCodeForError, PreconditionFailed } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { parsePositiveNumber } from '../option-values.js';
+import { showsValues, type ValueOptions } from '../output/show-values.js';
 import { findOutdatedCreations } from './continuation.js';
 import { adviseOnLeases } from './leased-keys.js';
 import { blockedKeys, type Plan } from './plan.js';
@@ -23,8 +24,7 @@ import { formatUndo } from './undo-command.js';
 const STATUS_POLL_MS = 100;
 const STATUS_POLLS_MAX = 30;
 
-export interface PlanOptions {
-  readonly yes?: true;
+export interface PlanOptions extends ValueOptions {
   readonly dryRun?: true;
   readonly ignoreQuota?: true;
   readonly batch: number;
@@ -41,6 +41,7 @@ export function addPlanOptions(parser: Parser): Parser {
   return parser
     .option('-y, --yes', 'do not ask')
     .option('--dry-run', 'only show what would change')
+    .option('--show-values', 'show the values also with --yes, or into a pipe')
     .option('--ignore-quota', 'write even if that fills the store, which stops all writers')
     .option('--batch <keys>', 'the most keys in one transaction', parsePositiveNumber, BATCH_KEYS);
 }
@@ -90,14 +91,18 @@ async function readRevision(invocation: Invocation, { edits: [edit] }: Plan): Pr
 export async function runPlan(
   invocation: Invocation,
   plan: Plan,
-  { yes, dryRun, batch, ignoreQuota }: PlanOptions,
+  options: PlanOptions,
   earlier: EarlierPlans = {},
 ): Promise<ExitCode> {
   const { print } = invocation;
+  const { yes, dryRun = false, batch, ignoreQuota } = options;
   const revision = await readRevision(invocation, plan);
   // Before a question, the preview goes to standard error, so that a pipe cannot hide it.
   const preview = (line: string) => (yes || dryRun ? show(invocation, line) : print.note(line));
-  for (const line of describePlan(plan, dryRun === true)) preview(line);
+  const isForPerson = dryRun ? print.isInteractive : invocation.cli.ask !== undefined;
+  const withValues = showsValues(options, isForPerson);
+  for (const line of describePlan(plan, { listsAll: dryRun, withValues })) preview(line);
+  for (const line of plan.warnings ?? []) print.note(line);
   const advice = adviseOnLeases(invocation, blockedKeys(plan));
   for (const line of advice) print.note(line);
   if (advice.length > 0) print.note('Then repeat this command.');

@@ -38,6 +38,7 @@ const HEADER_BYTES_MAX = 4_096;
 const RETENTION_MS = 7 * 24 * 60 * 60_000;
 /** A plan, or the temporary file of a plan whose writer was killed. */
 const FILE_NAME = /^plan-[\dT-]+Z-[\da-f]{8}\.jsonl(\..+\.tmp)?$/;
+const DAMAGED = 'it is damaged or incomplete';
 
 type Line = [key: string, before: string | null, after: string | null, modRevision: number];
 
@@ -142,7 +143,7 @@ export class SavedPlan {
         } else if (line.startsWith(`{"plan":${FORMAT},`)) header = JSON.parse(line) as Header;
         else throw new Error('it is not a plan of this release');
       }
-      if (header?.sha256 !== hash.digest('hex')) throw new Error('it is damaged or incomplete');
+      if (header?.sha256 !== hash.digest('hex')) throw new Error(DAMAGED);
       if (!Number.isInteger(header.revision))
         throw new Error(
           'it is a plan of an earlier build. Continue with that build, or repeat the undo or import, or take its ' +
@@ -154,7 +155,10 @@ export class SavedPlan {
         );
       return { header, steps };
     } catch (error) {
-      throw new PreconditionFailed(`cannot use ${this.path}: ${(error as Error).message}`);
+      // The error of `JSON.parse` quotes a part of the line, which has values.
+      const { name, message } = error as Error;
+      const reason = name === 'SyntaxError' ? DAMAGED : message;
+      throw new PreconditionFailed(`cannot use ${this.path}: ${reason}`);
     } finally {
       input.destroy();
     }

@@ -37,10 +37,7 @@ export interface LeaderDependencies {
   readonly cluster: Pick<ClusterContext, 'list' | 'describe'>;
   /** The id of this node's data directory. */
   readonly storeId: string;
-  readonly members: {
-    readonly connected: ReadonlyMap<NodeId, Member>;
-    knowsReadOnly(node: NodeId): boolean;
-  };
+  readonly members: { readonly connected: ReadonlyMap<NodeId, Member> };
   readonly applier: {
     readonly store: Store;
     readonly hasEntries: boolean;

@@ -7,8 +7,8 @@
  * of the state, because the store may still refuse that change. Writes wait for that moment, and nothing expires.
  */
 import type { Request } from '#core/envelope/frames.js';
-import { isCommand, isReadOnlyChange, type Store, type Write } from '#core/kv/index.js';
-import { allMembers, type NodeId, type RaftView } from '#core/raft/index.js';
+import { isCommand, type Store, type Write } from '#core/kv/index.js';
+import type { RaftView } from '#core/raft/index.js';
 import { auditWrite } from '#services/replica/audit.js';
 import type { Ports } from '#services/replica/ports.js';
 import type { Replies, WriteSource } from '#services/replica/replies.js';
@@ -21,20 +21,11 @@ interface ReadOnlyDependencies {
   readonly raft: RaftView;
   readonly replies: Replies;
   readonly applier: { readonly store: Store };
-  readonly members: { knowsReadOnly(node: NodeId): boolean };
   readonly proposals: Pick<Proposals, 'hasReadOnlyChange'>;
   readonly writes: Pick<Writes, 'postpone'>;
 }
 
-interface Obstacle {
-  readonly code: 'read-only' | 'not-upgraded';
-  readonly message: string;
-}
-
-const CLOSED: Obstacle = {
-  code: 'read-only',
-  message: 'the cluster is read-only; wait, or open it for writes with: relevo read-only off',
-};
+const CLOSED = 'the cluster is read-only; wait, or open it for writes with: relevo read-only off';
 
 export class ReadOnly {
   readonly #dependencies: ReadOnlyDependencies;
@@ -65,42 +56,23 @@ export class ReadOnly {
    */
   admit(source: WriteSource, request: Request, write: Write, now: number): boolean {
     const { ports, replies, applier, writes } = this.#dependencies;
-    const { operation } = write;
-    const closes = isReadOnlyChange(operation) && operation.activates;
-    if (
-      !closes &&
-      (this.isOpen || operation.kind === 'alarm' || operation.kind === 'change-member')
-    )
-      return true;
+    const { kind } = write.operation;
+    if (this.isOpen || kind === 'alarm' || kind === 'change-member') return true;
 
     if (!this.#isKnown) {
       writes.postpone(source, request, now);
       return false;
     }
-    const obstacle = closes ? this.#checkMembers() : CLOSED;
-    if (obstacle === null) return true;
 
     // No earlier attempt is on its way to the store, so the session knows whether one was applied.
     const answer = applier.store.answerUnlessNew(write);
     if (answer === null) {
-      replies.notDone(source, obstacle.code, obstacle.message);
+      replies.notDone(source, 'read-only', CLOSED);
       return false;
     }
     const refusal = answer.kind === 'refused' ? answer : null;
     auditWrite(ports, write, request.caller?.address, refusal, /* isRepeat */ true);
     replies.applied(source, write, answer);
     return false;
-  }
-
-  /** A member of an older build would accept writes when it leads. */
-  #checkMembers(): Obstacle | null {
-    const { raft, members, applier } = this.#dependencies;
-    const { store } = applier;
-    const names = allMembers(raft.membership)
-      .filter((node) => !members.knowsReadOnly(node))
-      .map((node) => store.memberOf(node)?.name || `node ${node}`);
-    if (names.length === 0 || store.isReadOnly) return null;
-    const message = `not every member has shown that it can keep the cluster read-only; start, upgrade or remove: ${names.join(', ')}`;
-    return { code: 'not-upgraded', message };
   }
 }

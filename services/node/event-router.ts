@@ -157,7 +157,7 @@ export class EventRouter {
   #onGreeting(event: ReplicaEvent & { type: 'peer-greeted' }): void {
     const { members, driver, catchUpEvents, stateCheck, founding } = this.#dependencies;
     const { peer, storeId, name, address, capacity } = event;
-    members.onGreeting(peer, { storeId, name, address, capacity }, event.knowsReadOnly);
+    members.onGreeting(peer, { storeId, name, address, capacity });
     driver.leader?.onGreeting();
     catchUpEvents.onGreeting(peer);
     stateCheck.resendTo(peer);

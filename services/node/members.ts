@@ -56,8 +56,6 @@ export class Members {
   readonly #storeId: string;
   readonly #greeted = new Map<NodeId, Member>();
   readonly #connected = new Map<NodeId, Member>();
-  /** The peers whose last greeting says that they would keep a read-only cluster closed. */
-  readonly #knowingReadOnly = new Set<NodeId>();
   /** The entries about members, in the order of the log. Only the unapplied entries matter. */
   #memberEntries: MemberEntry[] = [];
 
@@ -77,14 +75,7 @@ export class Members {
     return this.#connected;
   }
 
-  knowsReadOnly(node: NodeId): boolean {
-    const hasShown = this.#greeted.has(node) && this.#knowingReadOnly.has(node);
-    return hasShown || node === this.#config.nodeId;
-  }
-
-  onGreeting(peer: NodeId, member: Member, knowsReadOnly = false): void {
-    if (knowsReadOnly) this.#knowingReadOnly.add(peer);
-    else this.#knowingReadOnly.delete(peer);
+  onGreeting(peer: NodeId, member: Member): void {
     this.#greeted.set(peer, member);
     this.#connected.set(peer, member);
   }

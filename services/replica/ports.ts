@@ -207,7 +207,6 @@ export type ReplicaEvent =
       DataStatement & {
         readonly type: 'peer-greeted';
         readonly peer: NodeId;
-        readonly knowsReadOnly?: boolean | undefined;
       })
   /** A peer has answered this node's connection. `refusal` is null if the peer accepted this node. */
   | { readonly type: 'peer-admission'; readonly peer: NodeId; readonly refusal: PeerRefusal | null }

@@ -12,7 +12,6 @@ type Name = Parameters<typeof encodeRequest>[0];
 let cluster: ScriptedCluster;
 beforeEach(() => {
   cluster = new ScriptedCluster();
-  for (const node of [1, 2, 3]) cluster.greetOthers(node, true);
 });
 
 /** Returns a function that gives the response, the code of an error, or undefined while there is neither. */
@@ -125,20 +124,10 @@ test('a new leader accepts no write while its log may close the cluster', () => 
   expect([result(), cluster.node(2).store.revision]).toEqual(['read-only', 2]);
 });
 
-test('it closes only if each member has shown that it would keep it closed', () => {
-  cluster.greetOthers(3, false);
-  cluster.changeMembers(1, 'add-learner', 4);
-  const refusal = cluster.send(PROXY, encodeRequest('SetReadOnly', { isReadOnly: true }))();
-  expect(refusal).toMatchObject({ outcome: Outcome.notDone, code: 'not-upgraded' });
-  expect(refusal?.message).toMatch(/: n3, node 4$/);
-  expect(put()()).toMatchObject(atRevision(2));
-
-  cluster.greetOthers(3, true);
-  cluster.changeMembers(1, 'remove', 4);
-  expect(setReadOnly(true)()).toMatchObject(atRevision(2));
-
-  cluster.changeMembers(1, 'add-learner', 5);
-  expect(setReadOnly(true)()).toMatchObject(atRevision(2));
+test('it closes although the leader has never heard from a member', () => {
+  cluster.isolate(3);
+  expect(setReadOnly(true)()).toMatchObject(atRevision(1));
+  expect(put()()).toBe('read-only');
 });
 
 test('a due key stays, and a read of it waits until the cluster is open', () => {

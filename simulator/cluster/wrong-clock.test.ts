@@ -141,7 +141,6 @@ test('a write with a range that arrives at a slow leader in doubt sees no due ke
 });
 
 test("a snapshot of a read-only cluster waits for the time, and does not use a node's wrong clock", () => {
-  for (const node of VOTERS) cluster.greetOthers(node, true);
   expect(call('SetReadOnly', { isReadOnly: true })()).toMatchObject({ header: {} });
   const begins = VOTERS.map((node) => jest.spyOn(cluster.node(node).store, 'beginDatabase'));
   const times = () => begins.flatMap(({ mock }) => mock.calls.flat());

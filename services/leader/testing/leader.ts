@@ -43,7 +43,7 @@ export function createLeader(
       list: () => ({ members: [], lastIndex: 0, firstVoters: [], nextId: 2 }),
     },
     storeId: 'store',
-    members: { connected: new Map(), knowsReadOnly: () => true },
+    members: { connected: new Map() },
     applier: {
       store,
       hasEntries: false,

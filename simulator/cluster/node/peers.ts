@@ -127,7 +127,6 @@ export class NodePeers {
       capacity: capacityOf(this.world.plan, peer),
       hasHistory,
       mustJoin,
-      knowsReadOnly: true,
     };
     this.owner.step({ type: 'peer-greeted', peer, ...said });
   }

@@ -90,15 +90,6 @@ export class ScriptedCluster {
     this.settle();
   }
 
-  /** The nodes need no greetings, except to close the cluster for writes. */
-  greetOthers(node: number, knowsReadOnly: boolean): void {
-    const member = { storeId: `store-${node}`, name: `n${node}`, address: '', capacity: 0 };
-    const greeting = { ...member, peer: nodeId(node), hasHistory: true, mustJoin: false };
-    for (const other of NODES.filter((id) => id !== node))
-      this.#toNode(other, { type: 'peer-greeted', ...greeting, knowsReadOnly });
-    this.settle();
-  }
-
   /** A proxy learns about roles and members only here. */
   reportStates(proxy: number, nodes = NODES): void {
     for (const node of nodes)

@@ -62,7 +62,7 @@ export interface PeerGreeting {
    * Nodes with different origins refuse each other.
    */
   origin: number;
-  /** As the leader, this node would keep a read-only cluster closed (Extensions.SetReadOnly). */
+  /** Always true. A leader of an earlier build refuses Extensions.SetReadOnly unless each member has sent it. */
   knowsReadOnly?: boolean | undefined;
 }
 

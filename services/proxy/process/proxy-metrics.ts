@@ -25,7 +25,7 @@ const ROUTER_METRICS = [
 /** The metrics that are one field of each node, in the same form. */
 const NODE_METRICS = [
   ['reads_total', 'reads', 'Number of reads that the node has answered.'],
-  ['writes_total', 'writes', 'Number of writes that the node has answered.'],
+  ['writes_total', 'writes', 'Number of writes that the node has acknowledged.'],
   ['connected', 'connected', '1 if the proxy is connected to the node, otherwise 0.'],
   [
     'timeout_seconds',

@@ -106,10 +106,11 @@ export class NodeReplies {
 
   #countResult(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): void {
     const { counters } = this.#dependencies;
-    const isSuccessfulRead = reply.outcome === Outcome.ok && pending.type === 'read';
+    const isOk = reply.outcome === Outcome.ok;
+    const isSuccessfulRead = isOk && pending.type === 'read';
     if (isSuccessfulRead && !pending.isServed) node.timeout.recordReadLatency(now - pending.sentAt);
 
-    if (pending.request.kind === RequestKind.write) node.writes += 1;
+    if (isOk && pending.request.kind === RequestKind.write) node.writes += 1;
     if (pending.type === 'write') node.leaderReplies += 1;
     else node.reads += 1;
 

@@ -65,8 +65,8 @@ export interface NodeView {
   /** Milliseconds since the last message of the node. */
   silentMs: number;
   /**
-   * Requests that the node answered for this proxy. If a node answers: all its reads since its start, and
-   * the entries that it proposed as the leader.
+   * The reads that the node answered for this proxy, and the writes that it acknowledged. If a node answers:
+   * all its reads since its start, and the entries that it proposed as the leader.
    */
   reads: number;
   writes: number;

@@ -323,7 +323,7 @@ export interface ProxyStatus {
   leader: number;
   /** The number of requests that wait for a leader. */
   queued: number;
-  /** Answered since the start of the proxy. */
+  /** Answered since the start of the proxy. A write counts only if it has succeeded. */
   reads: number;
   writes: number;
   /** It is absent if the proxy has measured none. */

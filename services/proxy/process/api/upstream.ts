@@ -208,12 +208,13 @@ function createFrame({ kind, method, payload }: EncodedRequest, call: ApiCall): 
 
 /**
  * A client names a session to retry a write whose outcome it does not know. Most errors say nothing about that outcome.
+ * But the leader answers `read-only` only if the session does not have the write (services/leader/read-only.ts).
  */
 function mayRepeatAppliedWrite(frame: Request, reply: Reply): boolean {
   const isInClientsSession = frame.session !== 0 && frame.inProxySession !== true;
   return (
     isInClientsSession &&
-    (reply.outcome === Outcome.notDone ||
+    ((reply.outcome === Outcome.notDone && reply.code !== 'read-only') ||
       reply.code === 'session-expired' ||
       hidesEarlierAttempt(frame, reply))
   );

@@ -24,6 +24,13 @@ import type { CallOptions, TxnOptions } from './types.js';
 
 /** In the options of a call that has begun: when it must end. A symbol passes the checks of the public methods. */
 const ENDS_AT = Symbol('ends at');
+/** In the options of a read: it does not wait for a read-only cluster to open (`listing.ts`). */
+export const FAILS_IF_READ_ONLY = Symbol('fails if read-only');
+
+interface InternalOptions {
+  readonly [ENDS_AT]?: number;
+  readonly [FAILS_IF_READ_ONLY]?: true;
+}
 
 /**
  * Returns the options for all requests of a call that needs several. They share one timeout, and `close` lets them
@@ -113,9 +120,11 @@ export function createReader(calls: Calls, options: TxnOptions): Read {
 }
 
 /** A request id applies only to a write, and `minRevision` only to a read. A timeout of 0 selects the default. */
-function toCallSettings(kind: number, options: TxnOptions & { [ENDS_AT]?: number }): CallSettings {
+function toCallSettings(kind: number, options: TxnOptions & InternalOptions): CallSettings {
   const { timeoutMs, signal, requestId, once, minRevision } = options;
-  const hasSettings = (timeoutMs ?? signal ?? requestId ?? once ?? minRevision) !== undefined;
+  const failsIfReadOnly = options[FAILS_IF_READ_ONLY];
+  const hasSettings =
+    (timeoutMs ?? signal ?? requestId ?? once ?? minRevision ?? failsIfReadOnly) !== undefined;
   if (!hasSettings) return DEFAULT_CALL;
   checkTimeout(timeoutMs);
 
@@ -123,7 +132,14 @@ function toCallSettings(kind: number, options: TxnOptions & { [ENDS_AT]?: number
   const hasBegun = endsAt !== undefined;
   const leftMs = hasBegun ? timeoutUntil(endsAt) : (timeoutMs ?? 0);
   if (kind !== RequestKind.write) {
-    return { timeoutMs: leftMs, minRevision: minRevision ?? 0, requestId: null, signal, hasBegun };
+    return {
+      timeoutMs: leftMs,
+      minRevision: minRevision ?? 0,
+      requestId: null,
+      signal,
+      hasBegun,
+      failsIfReadOnly,
+    };
   }
   const id = requestId === undefined ? null : parseRequestId(requestId);
   return { timeoutMs: leftMs, minRevision: 0, requestId: once ? ONCE : id, signal, hasBegun };

@@ -79,6 +79,8 @@ export interface CallSettings {
   readonly caller?: Caller;
   /** The request continues a call that the client has accepted, for example after a login. So `close` lets it pass. */
   readonly hasBegun?: boolean;
+  /** See `NewCall`. */
+  readonly failsIfReadOnly?: boolean | undefined;
 }
 
 /** A watch gets any number of messages, and then one result or failure. `position` resumes it after that message. */
@@ -270,6 +272,7 @@ export class Calls {
       minRevision,
       requestId,
       streams,
+      failsIfReadOnly: settings.failsIfReadOnly,
     };
     const inbox = streams ? new StreamInbox(onMessage) : null;
     const onAbort = signal ? this.#cancelOn(signal, callId) : null;

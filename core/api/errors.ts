@@ -81,7 +81,7 @@ export const ERRORS = {
   'cluster-replaced': refused('failedPrecondition'),
   /** The cluster has gone back in time, and the proxy serves no keys until it is restarted. */
   'writes-lost': refused('failedPrecondition'),
-  /** An operator has closed the cluster for writes. */
+  /** An operator has closed the cluster for writes. A read gets this error if it would see a due key. */
   'read-only': notDone('unavailable'),
 
   // Limits.
@@ -151,7 +151,7 @@ export const ERRORS = {
   /** Too few voters would answer after the change. */
   'no-quorum-left': refused('failedPrecondition', 'unhealthy cluster'),
   'not-changed': refused('failedPrecondition'),
-  /** A member has not shown that its build can do what the request needs. */
+  /** Only a leader of an earlier build refuses `SetReadOnly` in this way, if it has not heard from a member. */
   'not-upgraded': notDone('failedPrecondition'),
   /** The leader has given up a transfer. */
   'not-handed-over': refused('failedPrecondition'),

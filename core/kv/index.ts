@@ -22,7 +22,7 @@ export type { Login, LoginTable } from './auth/login-table.js';
 export * from './auth/verifier.js';
 export { fromBase64, toBase64 } from './text/base64.js';
 export { fromBytes, fromText, toBytes, toText } from './text/conversions.js';
-export { describeKeys } from './text/descriptions.js';
+export { describeKeys, quoteKey } from './text/descriptions.js';
 export type { SnapshotCursor } from './snapshot/snapshot-cursor.js';
 export { SnapshotMalformed, SnapshotRestorer } from './snapshot/snapshot-restorer.js';
 export {

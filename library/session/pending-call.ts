@@ -26,6 +26,7 @@ export class PendingCall extends FlowControlledCall {
   readonly caller: Caller | undefined;
   /** Whether the caller gave the request id, to retry a write or to send it `ONCE`. */
   readonly hasFixedRequestId: boolean;
+  readonly failsIfReadOnly: boolean;
   /** For a retried write of another session: the lowest sequence number whose result that session still needs. */
   readonly lowestAwaited: number;
   /** `SendQueue` sets this time when it postpones the call. */
@@ -57,6 +58,7 @@ export class PendingCall extends FlowControlledCall {
     this.kind = request.kind;
     this.caller = request.caller;
     this.hasFixedRequestId = requestId !== null;
+    this.failsIfReadOnly = request.failsIfReadOnly === true;
     this.lowestAwaited = requestId?.lowestAwaited ?? FIRST_SEQUENCE;
     this.method = request.method;
     this.#payload = request.payload;

@@ -31,11 +31,12 @@ export function shouldRetry(reply: Reply, answeredByNode: boolean): boolean {
  * add to that load.
  */
 export function shouldWaitForRoom(
-  { isWatch, kind, isUnsafeToRetry }: PendingCall,
+  { isWatch, kind, isUnsafeToRetry, failsIfReadOnly }: PendingCall,
   { outcome, code }: Reply,
 ): boolean {
   // After a failover, the proxy reports this refusal with an unknown outcome.
-  if (code === 'read-only') return outcome === Outcome.notDone || !isUnsafeToRetry;
+  if (code === 'read-only')
+    return !failsIfReadOnly && (outcome === Outcome.notDone || !isUnsafeToRetry);
   return (
     outcome === Outcome.notDone && code === 'overloaded' && !isWatch && kind !== RequestKind.login
   );

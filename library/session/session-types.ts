@@ -82,6 +82,8 @@ export interface NewCall extends EncodedRequest {
   readonly requestId: RequestId | null;
   /** If true, the messages of a long answer are passed to `message` as they arrive, and are not kept. */
   readonly streams?: boolean;
+  /** If true, the call ends with the first `read-only`, instead of waiting for the cluster to open. */
+  readonly failsIfReadOnly?: boolean | undefined;
 }
 
 /** The id of a ping on a connection. The ids of calls begin at 1. */

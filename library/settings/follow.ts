@@ -3,6 +3,7 @@
  * them. Two watches report one transaction at different times, so their changes only cause a new read of all prefixes.
  */
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
+import { readListing } from '../listing.js';
 import { PROBE_KEY, Subscription, type Subscriber } from '../subscription.js';
 import type { Change, Keys } from '../types.js';
 import { isPermanent, readSnapshot, selectorOf, type Snapshot, type Source } from './layers.js';
@@ -43,7 +44,8 @@ export function followSettings(
   const probeKey = Buffer.concat([Buffer.from(sources[0]?.prefix ?? ''), Buffer.from(PROBE_KEY)]);
   const subscriber: Subscriber = {
     follow,
-    probe: (signal) => keys.range({ key: probeKey }, { countOnly: true, signal }),
+    probe: (signal) =>
+      readListing(keys, { countOnly: true, signal }, (each) => keys.range({ key: probeKey }, each)),
     canRecover: () => true,
     onStale: () => listener.onStale(),
     onFresh: () => listener.onFresh(),

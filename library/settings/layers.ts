@@ -3,6 +3,7 @@
  * are read at one revision, keys that expire are left out, and a later prefix wins.
  */
 import { quoteText } from '#core/text/safe-text.js';
+import { readListing } from '../listing.js';
 import type { Data, Keys, Pair, ReadOptions } from '../types.js';
 import { decodeUtf8, describeKey } from '../utf8.js';
 import { SettingsError } from './error.js';
@@ -43,11 +44,22 @@ export function toSources(prefixes: readonly Data[], optional: readonly Data[] =
 export const selectorOf = ({ prefix }: Source): { all: true } | { prefix: Data } =>
   prefix.length === 0 ? { all: true } : { prefix };
 
-/** The first read chooses the revision, unless `options` does. */
-export async function readSnapshot(
+/**
+ * The first read chooses the revision, unless `options` does. Use only the permanent pairs: the time of another one may
+ * have ended.
+ */
+export function readSnapshot(
   keys: Keys,
   sources: readonly Source[],
   options: ReadOptions = {},
+): Promise<Snapshot> {
+  return readListing(keys, options, (each) => readParts(keys, sources, each));
+}
+
+async function readParts(
+  keys: Keys,
+  sources: readonly Source[],
+  options: ReadOptions,
 ): Promise<Snapshot> {
   const parts: Snapshot['parts'][number][] = [];
   let revision = options.revision ?? 0;

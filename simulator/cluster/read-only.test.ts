@@ -1,4 +1,5 @@
 /** A read-only cluster, in the orders of events that random worlds rarely reach or cannot judge. */
+import { reasonOf } from '#core/api/messages.js';
 import { METHODS, type Method, type NewRequest } from '#core/api/methods.js';
 import { NO_BYTES, Outcome, RequestKind, type Request } from '#core/envelope/frames.js';
 import { ALARMS_MAX } from '#core/kv/alarms.js';
@@ -130,14 +131,26 @@ test('it closes although the leader has never heard from a member', () => {
   expect(put()()).toBe('read-only');
 });
 
-test('a due key stays, and a read of it waits until the cluster is open', () => {
-  call('Modify', { key: 'token', value: 'secret', ttlMs: 1_000 });
+test('a due key stays, and each read of it is refused at once until the cluster is open', () => {
+  call('Modify', { key: 'a;token', value: 'secret', ttlMs: 1_000 });
+  call('Modify', { key: 'later', value: 'secret', ttlMs: 9_000 });
   setReadOnly(true);
   cluster.wallClockOf = () => 2_000;
-  const read = call('Range', { key: 'token' });
-  cluster.settle(5);
-  expect([read(), cluster.node(1).store.revision]).toEqual([undefined, 2]);
+  const all = { key: '\0', rangeEnd: '\0' };
+  const refusals = [
+    encodeRequest('Range', { key: 'a;token' }),
+    encodeRequest('Range', { ...all, countOnly: true }),
+    encodeRequest('Txn', { compare: [all] }),
+  ].map((request) => cluster.send(PROXY, request)());
+  for (const refusal of refusals) {
+    expect(refusal).toMatchObject({ outcome: Outcome.notDone, code: 'read-only' });
+    expect(reasonOf(refusal?.message ?? '')).toMatch(/"a;token".*read-only/);
+  }
+  expect(call('Range', { key: 'later' })()).toMatchObject({ count: 1 });
+  expect(call('Range', { ...all, revision: 3 })()).toMatchObject({ ...atRevision(3), count: 2 });
 
   setReadOnly(false);
-  expect(read()).toMatchObject({ ...atRevision(3), count: 0 });
+  const read = call('Range', { key: 'a;token' });
+  cluster.settle(5);
+  expect(read()).toMatchObject({ ...atRevision(4), count: 0 });
 });

@@ -17,6 +17,7 @@ export const RARE: readonly string[] = [
   'log cut across segments',
   'membership: add undone',
   'node asks to lead',
+  'read of a due key refused',
   'snapshot during a replay',
   'snapshot gone during its transfer',
   'watch: revision ended without further changes',

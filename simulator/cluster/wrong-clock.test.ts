@@ -140,6 +140,18 @@ test('a write with a range that arrives at a slow leader in doubt sees no due ke
   expect(answer()).toMatchObject({ deleted: 0 });
 });
 
+test('a read-only cluster refuses no read before it knows the time', () => {
+  call('SetReadOnly', { isReadOnly: true });
+  delayReports();
+  setErrors(5 * HOUR_MS);
+  const answer = call('Range', TOKEN);
+  expect(answer()).toBeUndefined();
+
+  cluster.isolate();
+  cluster.settle();
+  expect(answer()).toMatchObject({ count: 1 });
+});
+
 test("a snapshot of a read-only cluster waits for the time, and does not use a node's wrong clock", () => {
   expect(call('SetReadOnly', { isReadOnly: true })()).toMatchObject({ header: {} });
   const begins = VOTERS.map((node) => jest.spyOn(cluster.node(node).store, 'beginDatabase'));

@@ -1,4 +1,5 @@
 /** The data browser, in front of Relevo's own nodes. */
+import { until } from '../end-to-end/temporary.js';
 import { IS_FULL_SIZE } from '../jest/size.js';
 import { openData, otherClient, shows, valueOf } from './data-page.js';
 import { fill, KUBERNETES } from './data-sets.js';
@@ -22,6 +23,23 @@ needsChromium('the dashboard', () => {
     }, 300_000);
 
     test('the rights of a user', async () => expectRightsEnforced(await ownSite({ nodes: 1 })));
+
+    test('a read-only cluster lists a key whose time has ended, and marks it', async () => {
+      const site = await ownSite({ nodes: 1 });
+      const relevo = await site.connect();
+      await relevo.put('token', 'secret', { ttl: 2 });
+      await relevo.cluster.setReadOnly(true);
+      const isDue = async () =>
+        (await fetch(`http://${site.endpoints[0]}/v1/kv/token`)).status === 503;
+      await until('the token is due', isDue);
+      const watched = await openData(site);
+      const row = watched.page.locator('.tree-row.key');
+      await shows(row, 'ended');
+      expect(await row.getByRole('button').allTextContents()).toEqual(['token']);
+      await watched.press('token');
+      await shows(valueOf(watched), 'secret');
+      await watched.end(/503/);
+    });
 
     test(`with ${MANY_KEYS} keys and values of 1 MiB, it reads and draws only what it shows`, async () => {
       const site = await (IS_FULL_SIZE ? ownSite({}) : sharedSite());

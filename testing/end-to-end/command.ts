@@ -24,6 +24,8 @@ export interface CommandOptions {
   readonly environment?: Readonly<Record<string, string | undefined>>;
   /** Standard input. The default is empty. */
   readonly input?: string | Uint8Array;
+  /** Whether standard output is a terminal. The default is a pipe. */
+  readonly isTerminal?: boolean;
   /** Interrupts the command, as Ctrl+C does. */
   readonly signal?: AbortSignal;
   /** Gets each piece of standard error at once, for a command that keeps running. */
@@ -49,12 +51,13 @@ export async function relevo(
     directory = tmpdir(),
     environment = {},
     input = '',
+    isTerminal = false,
     signal = new AbortController().signal,
     onStderr,
     onConnect,
   }: CommandOptions = {},
 ): Promise<Answered> {
-  const [stdout, stderr] = [new RecordedOutput(), new RecordedOutput(onStderr)];
+  const [stdout, stderr] = [new RecordedOutput(isTerminal), new RecordedOutput(false, onStderr)];
   const clients: Promise<RelevoClient>[] = [];
   const cli: CliEnvironment = {
     ...realEnvironment(),
@@ -145,11 +148,13 @@ const NO_TERMINAL: Terminal = {
 };
 
 class RecordedOutput implements Output {
-  readonly isTerminal = false;
   readonly columns = 80;
   readonly #chunks: Buffer[] = [];
 
-  constructor(readonly onWrite?: (text: string) => void) {}
+  constructor(
+    readonly isTerminal: boolean,
+    readonly onWrite?: (text: string) => void,
+  ) {}
 
   write(data: string | Uint8Array): void {
     this.#chunks.push(Buffer.from(data));

@@ -157,8 +157,20 @@ export class Etcd implements KeyStore {
       keys_only: withValues !== true,
     };
 
-    const { header, count = 0, kvs = [] } = await this.#read<RangeResponse>('kv/range', request);
+    const { header, count = 0, kvs = [] } = await this.#readRange(request);
     return { revision: Number(header.revision), count: Number(count), pairs: kvs.map(toPair) };
+  }
+
+  /** A read-only cluster refuses a range with a key whose time to live has ended, unless it names the revision. */
+  async #readRange(request: object): Promise<RangeResponse> {
+    try {
+      return await this.#read('kv/range', request);
+    } catch (error) {
+      if (!(error instanceof Refusal && error.isReadOnly)) throw error;
+    }
+    // This read needs no key, and no right.
+    const { header } = await this.#read<RangeResponse>('relevo/revision/describe');
+    return this.#read('kv/range', { ...request, revision: header.revision });
   }
 
   /** Rejects if the user may not read the key. For `range`, such a key is only missing. */

@@ -32,12 +32,16 @@ export class Refusal extends Error {
   readonly code: number;
   /** Whether the HTTP status says that a token or a login is missing or not enough. */
   readonly isUnauthorised: boolean;
+  /** Whether the cause is that the cluster is read-only. */
+  readonly isReadOnly: boolean;
 
-  constructor(body: string, httpStatus?: number) {
+  /** `relevoCode` is one of docs/errors.md, if the proxy has sent one. */
+  constructor(body: string, httpStatus?: number, relevoCode?: string | null) {
     const { message = body.trim(), code = 0 } = parseError(body);
     super(message.replace(/^etcdserver: (mvcc: )?/, ''));
     this.code = code;
     this.isUnauthorised = httpStatus === 401 || httpStatus === 403;
+    this.isReadOnly = relevoCode === 'read-only';
   }
 
   get needsLogin(): boolean {
@@ -148,7 +152,8 @@ export class ProxyApi {
     if (request.changes && response.headers.get('relevo-outcome') === 'unknown')
       throw new Error(t(CLUSTER_SILENT_TEXT));
 
-    throw new Refusal(await response.text().catch(explainFailure(request)), response.status);
+    const text = await response.text().catch(explainFailure(request));
+    throw new Refusal(text, response.status, response.headers.get('relevo-code'));
   }
 }
 

@@ -3,7 +3,8 @@
  * sends it in parts.
  *
  * The leader's confirmation also has its time. A linearizable read that would see a key which is due at that time names
- * the key to the leader, and asks again until the deletion is applied (core/kv/due-keys.ts).
+ * the key to the leader, and asks again until the deletion is applied (core/kv/due-keys.ts). A read-only cluster
+ * deletes nothing, so it refuses such a read at once. If the read waited, the proxy would take this node for stalled.
  */
 import { CLUSTER_REPLACED } from '#core/api/errors.js';
 import { NO_BYTES, type ReadEvidence } from '#core/envelope/frames.js';
@@ -11,8 +12,10 @@ import {
   isQuery,
   listKeyRanges,
   needsLeader,
+  quoteKey,
   unitsOf,
   UNKNOWN_TIME_MS,
+  type ByteString,
   type KeyRange,
   type OperationResult,
   type Query,
@@ -39,6 +42,8 @@ import type { ReadRights } from './read-rights.js';
 const ANSWER_BYTES_MAX = 256 * 1024;
 /** After this much work for replies in one event, further ranges are also sent in parts. */
 const EVENT_UNITS_MAX = unitsOf(8 * 1024 * 1024);
+const DELETION_UNFINISHED =
+  'the read needs keys whose time to live has ended, and their deletion is not finished; ask again.';
 
 export type AnswerContext = Pick<
   RequestContext,
@@ -92,7 +97,8 @@ export class ReadAnswers {
 
     // A range that another node began keeps its revision, which that node has checked.
     const isResumed = operation.kind === 'range' && operation.progress !== undefined;
-    if (!isResumed && this.#reportDueKeys(read, context)) return this.#endIfOver(read, store, now);
+    const dueKeys = isResumed ? null : this.#reportDueKeys(read, context);
+    if (dueKeys !== null) return this.#endUnlessWaiting(read, dueKeys, store, now);
 
     if (isKeysRead(read)) return this.#answerKeys(read, store, evidence);
     if (isQuery(operation)) return this.#answerQuery(read, operation, context, now, evidence);
@@ -116,13 +122,15 @@ export class ReadAnswers {
         // transaction is also checked only once; its parts have no pairs.
         const needsPermissionCheck = read.operation.kind === 'range' || part.number === 0;
         const denial = needsPermissionCheck ? rights.check(read, store) : null;
+        const dueKeys =
+          denial === null && part.number === 0 ? this.#reportDueKeys(read, context) : null;
         if (denial !== null) {
           longRanges.cancel(read.connection, read.id);
           rights.refuse(read, denial, store);
-        } else if (part.number === 0 && this.#reportDueKeys(read, context)) {
+        } else if (dueKeys !== null) {
           // The read has waited for its turn, while a slow write brought a key that is due already.
           longRanges.cancel(read.connection, read.id);
-          if (!this.#endIfOver(read, store, now)) postponed.push(read);
+          if (!this.#endUnlessWaiting(read, dueKeys, store, now)) postponed.push(read);
         } else this.#sendPart(part, store);
       } catch (error) {
         this.failUnexpectedly(read, error);
@@ -212,34 +220,33 @@ export class ReadAnswers {
     return true;
   }
 
-  /** Returns true if the read would see due keys. The leader then learns which keys they are. */
-  #reportDueKeys(read: WaitingRead, { store, leadership }: AnswerContext): boolean {
+  /** Returns the result of `findDueKeys` for this read. The leader learns which keys they are. */
+  #reportDueKeys(read: WaitingRead, { store, leadership }: AnswerContext): ByteString[] | null {
     const { linearizable, leaderTimeMs } = read;
     if (!linearizable || leaderTimeMs === undefined || leaderTimeMs < store.earliestDeadlineMs)
-      return false;
+      return null;
     const keys = store.findDueKeys(listKeysRead(read, store), leaderTimeMs);
-    if (keys === null) return false;
+    if (keys === null) return null;
 
     if (leadership === null) this.#dependencies.dueKeys.add(keys);
     else leadership.wantDeleted(keys);
-    return true;
+    return keys;
   }
 
-  /** Ends a read that cannot wait any longer for the deletion of due keys. Returns whether it has ended. */
-  #endIfOver(read: WaitingRead, store: Store, now: number): boolean {
+  /** Ends a read that cannot wait for the deletion of its due keys. Returns whether it has ended. */
+  #endUnlessWaiting(
+    read: WaitingRead,
+    [dueKey]: readonly ByteString[],
+    store: Store,
+    now: number,
+  ): boolean {
     const { replies } = this.#dependencies;
+    // Until the leader knows the time, each key with a deadline counts as due. That wait is short.
+    const isHopeless = store.isReadOnly && read.leaderTimeMs !== UNKNOWN_TIME_MS;
     if (replies.open.isCancelled(read)) replies.cancelled(read);
+    else if (isHopeless) replies.notDone(read, 'read-only', describeUndeleted(dueKey));
     else if (now < read.dueAt) return false;
-    else {
-      const cause = store.isReadOnly
-        ? 'a read-only cluster cannot delete them; use a stale read, or ask again after: relevo read-only off'
-        : 'their deletion is not finished; ask again.';
-      replies.notDone(
-        read,
-        'timeout',
-        `the read needs keys whose time to live has ended, and ${cause}`,
-      );
-    }
+    else replies.notDone(read, 'timeout', DELETION_UNFINISHED);
     return true;
   }
 
@@ -274,6 +281,15 @@ export class ReadAnswers {
       replies.part(read, operation, { ...part, position, result });
     }
   }
+}
+
+/** `dueKey` is undefined if the search was too long. */
+function describeUndeleted(dueKey: ByteString | undefined): string {
+  const keys =
+    dueKey === undefined
+      ? 'many keys, which this read may need, but a read-only cluster cannot delete them'
+      : `the key ${quoteKey(dueKey)}, but a read-only cluster cannot delete it`;
+  return `the time to live has ended for ${keys}; wait, or open the cluster with: relevo read-only off`;
 }
 
 /** This node lacks the leader's time, so it tells the proxy when the first of the read keys is due. */

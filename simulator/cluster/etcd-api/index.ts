@@ -1,5 +1,6 @@
 /** The clients of etcd's API in one world. */
 import type { Invariants } from '../invariants/index.js';
+import type { KeyDeadlines } from '../invariants/key-deadlines.js';
 import type { LeaseTerms } from '../invariants/lease-terms.js';
 import { ReadOnlyPhases } from '../invariants/read-only-phases.js';
 import type { History, ReferenceStore } from '../oracle/index.js';
@@ -32,6 +33,7 @@ interface ApiWorld extends Environment {
   readonly history: History;
   readonly reference: ReferenceStore;
   readonly candidates: Candidates;
+  readonly keyDeadlines: KeyDeadlines | null;
 }
 
 /** Above the numbers of all other processes. */
@@ -80,6 +82,6 @@ export function makeApiClients(
     clients.push(new Inquirer(setup(`inquirer${at}`), reference, terms, world.invariants.changes));
   }
   if (plan.closesCluster === true)
-    clients.push(new Closer(setup('closer'), new ReadOnlyPhases(reference)));
+    clients.push(new Closer(setup('closer'), new ReadOnlyPhases(reference), world.keyDeadlines));
   return clients;
 }

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { idleCluster, leaderOf, ownCluster, relevo, until } from '../fixture.js';
+import { idleCluster, leaderOf, ownCluster, relevo, spawnRelevo, until } from '../fixture.js';
 
 async function post(endpoint: string, path: string, body: object = {}) {
   const request = { method: 'POST', body: JSON.stringify(body) };
@@ -42,6 +42,67 @@ test('it closes each entrance, survives a failover and a restart, and shows itse
   await client.close();
 });
 
+test('a refused write with a request id is a 503, and counts as no write', async () => {
+  const { cluster, connect, endpoint } = await ownCluster({ nodes: 1 });
+  const opened = await post(endpoint, 'relevo/session/open');
+  const { session } = JSON.parse(opened.text) as { session: string };
+  const put = async (sequence: number): Promise<number> => {
+    const headers = { 'relevo-request-id': `${session}:${sequence}` };
+    const request = { method: 'PUT', headers, body: 'v' };
+    return (await fetch(`http://${endpoint}/v1/kv/k`, request)).status;
+  };
+  const countWrites = async () => (await cluster.admin.read(10_000)).nodes[0]?.writes;
+  const operator = (await connect()).cluster;
+  const applied = await put(1);
+  await operator.setReadOnly(true);
+
+  expect([await put(2), await countWrites(), await put(1)]).toEqual([503, 2, applied]);
+  await operator.setReadOnly(false);
+  expect(await put(2)).toBe(applied);
+});
+
+test('a due key stops no list and no settings, and other reads of it wait only in the library', async () => {
+  const { connect, relevo: run, endpoint, environment } = await ownCluster({ nodes: 1 });
+  const client = await connect();
+  await client.put('shop/host', 'db');
+  await client.put('shop/later', 'v', { ttl: 3_600 });
+  await client.put('shop/token', 'secret', { ttl: 2 });
+  const { revision } = await client.cluster.setReadOnly(true);
+  expect(await run('ls', 'shop/h')).toMatchObject({ status: 0, err: '' });
+  const get = (path: string) => fetch(`http://${endpoint}/v1/${path}`);
+  await until('the token is due', async () => (await get('kv/shop/token')).status === 503);
+  expect(await (await get('prefix/shop/')).json()).toMatchObject({
+    code: 'read-only',
+    message: expect.stringContaining('"shop/token"') as string,
+  });
+  const waiting = client.get('shop/token', { timeoutMs: 120_000 });
+
+  // A reader that waited for the cluster to open would outlast this test.
+  const patient = ['--timeout', '10m'];
+  for (const words of [['ls'], ['ls', '--folders'], ['ls', '--keys'], ['export']]) {
+    const { out, err } = await run(...words, 'shop/', ...patient);
+    expect(out).toMatch(/shop\/host.*shop\/token/s);
+    expect(err).toContain('includes keys whose time to live has ended');
+  }
+  expect((await run('ls', '--count', ...patient)).out).toBe('3\n');
+  const table = await relevo(['ls', 'shop/', ...patient], { environment, isTerminal: true });
+  expect(table.out).toMatch(/later .* (1h 0m|59m \d+s)\n.*token .* ended\n/);
+  expect((await run('export', 'shop/', '--format=env', ...patient)).out).toBe('host=db\n');
+  const program = ['run', 'shop/', ...patient, '--', 'sh', '-c', 'echo $HOST$TOKEN'];
+  expect((await spawnRelevo(program, { environment })).out).toBe('db\n');
+
+  const validate = (value: unknown) => ({ value });
+  const schema = { '~standard': { version: 1, vendor: 'test', validate } } as const;
+  const settings = await client.namespace('shop/').settings('', schema, { timeoutMs: 600_000 });
+  expect([settings.value, settings.revision]).toEqual([{ host: 'db' }, revision]);
+
+  await client.cluster.setReadOnly(false);
+  expect(await waiting).toBeNull();
+  await client.put('shop/host', 'other');
+  await until('the settings follow', () => settings.revision > revision);
+  expect(settings.value).toEqual({ host: 'other' });
+});
+
 test('a move by a backup has each acknowledged write, and does not wait for a due key', async () => {
   const old = await ownCluster({ nodes: 1 });
   const client = await old.connect();
@@ -57,7 +118,9 @@ test('a move by a backup has each acknowledged write, and does not wait for a du
   await client.put('leased', 'v', { lease });
   await (await old.connect()).cluster.setReadOnly(true);
   await sleep(2_500);
-  await expect(client.get('token', { timeoutMs: 500 })).rejects.toMatchObject({ code: 'timeout' });
+  await expect(client.get('token', { timeoutMs: 500 })).rejects.toMatchObject({
+    code: 'read-only',
+  });
 
   const file = join(old.directory, 'backup.jsonl');
   expect(await old.relevo('backup', file)).toMatchObject({ status: 0 });

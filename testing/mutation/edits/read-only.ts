@@ -31,4 +31,20 @@ export const READ_ONLY_EDITS: readonly Edit[] = [
     symptom: CHANGED,
     course: EXPIRING,
   },
+  {
+    name: 'a read-only cluster answers the read of a due key',
+    file: 'services/follower/reads/read-answers.ts',
+    right: 'if (keys === null) return null;',
+    wrong: 'if (keys === null || store.isReadOnly) return null;',
+    symptom: 'ms after its deadline',
+    course: EXPIRING,
+  },
+  {
+    name: 'the read of a due key waits in a read-only cluster',
+    file: 'services/follower/reads/read-answers.ts',
+    right: 'else if (isHopeless) ',
+    wrong: 'else if (false) ',
+    symptom: 'closer',
+    course: EXPIRING,
+  },
 ];

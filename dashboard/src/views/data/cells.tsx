@@ -48,9 +48,7 @@ export function ShortValue({ store, pair, ifEmpty = t('empty') }: ShortValueProp
 export function TimeLeft({ etcd, lease }: { etcd: Etcd; lease: string }) {
   const hasDeadline = isDeadline(BigInt(lease));
   const read = async (): Promise<number> =>
-    hasDeadline
-      ? secondsUntil(deadlineOf(BigInt(lease)), clusterTimeMs())
-      : (await etcd.lease(lease)).ttl;
+    hasDeadline ? secondsLeft(deadlineOf(BigInt(lease))) : (await etcd.lease(lease)).ttl;
   const everyMs = hasDeadline ? COUNTDOWN_MS : ROW_REFRESH_MS;
   const left = useReading({ subject: [lease], everyMs }, read);
   // Without the proxy, its clock stands still.
@@ -60,6 +58,12 @@ export function TimeLeft({ etcd, lease }: { etcd: Etcd; lease: string }) {
       {(seconds) => (seconds < 0 ? t('ended') : formatSeconds(seconds))}
     </ShownBriefly>
   );
+}
+
+/** It is negative after the deadline, as for a lease. A read-only cluster keeps such a key. */
+function secondsLeft(deadlineMs: number): number {
+  const nowMs = clusterTimeMs();
+  return deadlineMs <= nowMs ? -1 : secondsUntil(deadlineMs, nowMs);
 }
 
 /** Prefers the proxy's clock, because the browser's may be wrong. */

@@ -1,7 +1,8 @@
 /** `relevo export` writes keys for `relevo import`, and settings for programs that read a file. */
 import { Option } from 'commander';
 import { isPermanent, type Snapshot, type Source } from '#library/settings/layers.js';
-import type { Pair } from '#library/index.js';
+import type { Pair, ReadOptions } from '#library/index.js';
+import { readListing } from '#library/listing.js';
 import type { Command } from '../command.js';
 import { ExitCode } from '../exit-code.js';
 import { escapeNonAscii, writeKeyLines } from '../export/key-lines.js';
@@ -16,6 +17,7 @@ import { openTarget, updateTarget } from '../export/target-file.js';
 import { WatchedFile } from '../export/watched-file.js';
 import type { Invocation } from '../invocation.js';
 import { momentOption, NEWEST_REVISION, resolveMoment } from '../moment.js';
+import { ENDED_KEYS_NOTE } from '../output/time-left.js';
 import { NO_LIMIT, readPages, type Page } from '../pages.js';
 import { addPrefixOptions } from '../prefix-options.js';
 import { formatKeyCount } from '../undo/preview.js';
@@ -62,7 +64,12 @@ export const exportKeys: Command<[string[], string[]], ExportOptions> = {
     const request = parseRequest(invocation, words, options);
     const { format, path } = request;
     const revision = await resolveMoment(invocation, options.rev ?? NEWEST_REVISION);
-    if (format === 'text' && !options.watch) return streamText(invocation, request, revision);
+    const [client, reading] = [
+      await invocation.client(),
+      { ...invocation.readOptions(), revision },
+    ];
+    if (format === 'text' && !options.watch)
+      return readListing(client, reading, (...read) => streamText(invocation, request, ...read));
 
     const render = (snapshot: Snapshot): Promise<Content> =>
       format === 'text'
@@ -75,7 +82,10 @@ export const exportKeys: Command<[string[], string[]], ExportOptions> = {
             isTerminal: path === null && cli.stdout.isTerminal,
           });
     // Nothing is written before all is checked, because a reader could not tell that a `.env` is incomplete.
-    const content = await render(await readSources(invocation, request, revision));
+    const snapshot = await readListing(client, reading, (each) =>
+      readSources(invocation, request, each),
+    );
+    const content = await render(snapshot);
     for (const warning of content.warnings) print.note(warning);
     if (path === null) print.bytes(content.bytes);
     else if (!options.watch) updateTarget(path, content.bytes);
@@ -87,10 +97,9 @@ export const exportKeys: Command<[string[], string[]], ExportOptions> = {
 async function* readSource(
   invocation: Invocation,
   { prefix }: Source,
-  revision: number,
+  options: ReadOptions,
   showsProgress = true,
 ): AsyncGenerator<Page> {
-  const options = { ...invocation.readOptions(), revision };
   const pages = readPages(
     await invocation.client(),
     { prefix: Buffer.from(prefix) },
@@ -112,14 +121,14 @@ async function* readSource(
 async function readSources(
   invocation: Invocation,
   { format, sources }: ExportRequest,
-  firstRevision: number,
+  options: ReadOptions,
 ): Promise<Snapshot> {
   const parts = [];
-  let [revision, leased] = [firstRevision, 0];
+  let [revision, leased] = [options.revision ?? NEWEST_REVISION, 0];
   for (const source of sources) {
     const pairs: Pair[] = [];
     let bytes = 0;
-    for await (const page of readSource(invocation, source, revision)) {
+    for await (const page of readSource(invocation, source, { ...options, revision })) {
       const permanent = page.pairs.filter(isPermanent);
       revision = page.revision;
       leased += page.pairs.length - permanent.length;
@@ -138,19 +147,21 @@ async function readSources(
 async function streamText(
   invocation: Invocation,
   { sources: [source], path }: ExportRequest,
-  revision: number,
+  options: ReadOptions,
+  hasEndedKeys: boolean,
 ): Promise<ExitCode> {
   const { print, cli } = invocation;
   const file = path === null ? null : openTarget(path);
   try {
     // At a terminal, the text itself shows the progress.
-    const pages = readSource(invocation, source, revision, file !== null || !cli.stdout.isTerminal);
+    const pages = readSource(invocation, source, options, file !== null || !cli.stdout.isTerminal);
     const leased = await writeKeyLines(pages, async (lines) => {
       if (file !== null) file.write(lines);
       else print.bytes(cli.stdout.needsAscii === true ? escapeNonAscii(lines) : lines);
       await invocation.flush();
     });
     file?.commit();
+    if (hasEndedKeys) print.note(ENDED_KEYS_NOTE);
     if (leased > 0)
       print.note(
         `The text has ${formatKeyCount(leased)} with a time to live or a lease only as comments, which import ignores.`,

@@ -13,7 +13,7 @@ import {
 import type { Command } from '../command.js';
 import { pairJson, reportMissing } from '../output/results.js';
 import { formatSource } from '../output/source.js';
-import { describeTimesLeft } from '../output/time-left.js';
+import { describeTimesLeft, ENDED } from '../output/time-left.js';
 
 export const get: Command<[string], { rev?: Moment; minRev?: Moment }> = {
   name: 'get',
@@ -46,7 +46,9 @@ export const get: Command<[string], { rev?: Moment; minRev?: Moment }> = {
         invocation,
         rev === NEWEST_REVISION ? [pair.lease] : [],
       );
-      const details = [...times.values()].map((time) => `expires in ${time}`);
+      const details = [...times.values()].map((time) =>
+        time === ENDED ? 'its time has ended' : `expires in ${time}`,
+      );
       reportValue(invocation, pair, await formatSource(invocation, metadata, ...details));
     }
     return ExitCode.ok;

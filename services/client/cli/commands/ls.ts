@@ -6,10 +6,11 @@ import { formatBytes } from '../output/bytes.js';
 import { NO_LIMIT, readLevel, readPages, type Folder } from '../pages.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
+import { readListing } from '#library/listing.js';
 import { bytesJson } from '#library/utf8.js';
 import { pairJson } from '../output/results.js';
 import { formatSource } from '../output/source.js';
-import { describeTimesLeft } from '../output/time-left.js';
+import { describeTimesLeft, ENDED_KEYS_NOTE } from '../output/time-left.js';
 import { momentOption, NEWEST_REVISION, resolveMoment, type Moment } from '../moment.js';
 import { parseWholeNumber } from '../option-values.js';
 import type { Command } from '../command.js';
@@ -51,8 +52,11 @@ export const ls: Command<[string?], ListOptions> = {
     const prefix = invocation.key(argument);
     const revision = await resolveMoment(invocation, rev);
     const range = { ...invocation.readOptions(), keysOnly: keys, revision };
-    if (count) await reportCount(invocation, prefix, range);
-    else await reportPairs(invocation, prefix, range, options);
+    await readListing(await invocation.client(), range, async (each, hasEndedKeys) => {
+      if (count) await reportCount(invocation, prefix, each);
+      else await reportPairs(invocation, prefix, each, { ...options, hasEndedKeys });
+      if (hasEndedKeys) invocation.print.note(ENDED_KEYS_NOTE);
+    });
     return ExitCode.ok;
   },
 };
@@ -80,7 +84,7 @@ async function reportPairs(
   invocation: Invocation,
   prefix: Uint8Array,
   range: RangeOptions,
-  { limit = NO_LIMIT, folders }: ListOptions,
+  { limit = NO_LIMIT, folders, hasEndedKeys }: ListOptions & { readonly hasEndedKeys: boolean },
 ): Promise<void> {
   const { print } = invocation;
   const keysOnly = range.keysOnly === true;
@@ -103,7 +107,7 @@ async function reportPairs(
     else if (print.format === 'raw')
       for (const pair of pairs) reportRaw(invocation, pair, keysOnly);
     else if (keysOnly) for (const pair of pairs) print.line(formatBytes(pair.key));
-    else if (pairs.length > 0) await reportTable(invocation, pairs, range);
+    else if (pairs.length > 0) await reportTable(invocation, pairs, range, hasEndedKeys);
     if (page.more) await invocation.cli.stdout.flush?.();
   }
   if (print.format === 'json') print.json({ revision, count, pairs: collected.map(asJson) });
@@ -118,10 +122,13 @@ async function reportTable(
   invocation: Invocation,
   rows: readonly Row[],
   { revision }: RangeOptions,
+  hasEndedKeys: boolean,
 ): Promise<void> {
+  const isNewest = revision === NEWEST_REVISION || hasEndedKeys;
   const times = await describeTimesLeft(
     invocation,
-    revision === NEWEST_REVISION ? rows.map(leaseOf) : [],
+    isNewest ? rows.map(leaseOf) : [],
+    hasEndedKeys,
   );
   const withTime = (row: Row) => [...tableRow(row), times.get(leaseOf(row)) ?? '-'];
   if (times.size === 0) invocation.print.table(COLUMNS, rows.map(tableRow));

@@ -8,24 +8,43 @@ import type { Invocation } from '../invocation.js';
 const LEASE_TIMEOUT_MS = 1_000;
 const [MINUTE, HOUR, DAY] = [60, 3_600, 86_400];
 
-/** Returns a text such as `4m 30s` for each of these values of `pair.lease` that expires, and `?` if it is unknown. */
+export const ENDED = 'ended';
+export const ENDED_KEYS_NOTE =
+  'The cluster is read-only, so this includes keys whose time to live has ended.';
+
+/**
+ * Returns a text such as `4m 30s` or `ENDED` for each of these values of `pair.lease` that expires, and `?` if it is
+ * unknown. With `hasEndedKeys`, the cluster has said that some time has ended, whatever this computer's clock shows.
+ */
 export async function describeTimesLeft(
   invocation: Invocation,
   leases: readonly LeaseId[],
+  hasEndedKeys = false,
 ): Promise<ReadonlyMap<LeaseId, string>> {
   if (!invocation.print.isInteractive) return new Map();
   const ids = [...new Set(leases)].filter((lease) => lease !== NO_LEASE);
-  const entries = ids.map(async (id) => [id, await describeTimeLeft(invocation, id)] as const);
+  const entries = ids.map(
+    async (id) => [id, await describeTimeLeft(invocation, id, hasEndedKeys)] as const,
+  );
   return new Map(await Promise.all(entries));
 }
 
-/** A deadline needs no request, but only the leader knows the time of a lease. */
-async function describeTimeLeft(invocation: Invocation, lease: LeaseId): Promise<string> {
-  if (isDeadline(lease)) return formatTimeLeft(secondsUntil(deadlineOf(lease), Date.now()));
+/** A future deadline needs no request. Only the leader knows the time of a lease, and whether a time has ended. */
+async function describeTimeLeft(
+  invocation: Invocation,
+  lease: LeaseId,
+  mayHaveEnded: boolean,
+): Promise<string> {
+  const nowMs = Date.now();
+  if (isDeadline(lease) && deadlineOf(lease) > nowMs && !mayHaveEnded)
+    return formatTimeLeft(secondsUntil(deadlineOf(lease), nowMs));
   const client = await invocation.client();
-  const options = { ...invocation.callOptions(), timeoutMs: LEASE_TIMEOUT_MS };
-  const status = await client.lease.timeToLive(lease, options).catch(() => null);
-  return status === null ? '?' : formatTimeLeft(Math.max(1, status.ttl));
+  // Node warns of more than ten listeners on one signal.
+  const options = { signal: AbortSignal.any([invocation.signal]), timeoutMs: LEASE_TIMEOUT_MS };
+  return client.lease.timeToLive(lease, options).then(
+    (status) => (status === null ? ENDED : formatTimeLeft(Math.max(1, status.ttl))),
+    () => '?',
+  );
 }
 
 /** Returns the two largest units of whole seconds. */

@@ -12,6 +12,7 @@ import type { Deadline } from './deadline.js';
 import { hasCode, RelevoError } from './error.js';
 import { fullKeys, toFullKey } from './full-keys.js';
 import { describeHolder, isCandidate } from './holder.js';
+import { leftMsAfter } from './lease-times.js';
 import type { Leases } from './leases.js';
 import type { CallOptions, Compare, Data, KeptAlive, Keys, KeySelector, LeaseId } from './types.js';
 
@@ -142,7 +143,7 @@ export class Candidate implements Ownership {
     );
     throwIfClosed(candidacy);
 
-    const leftMs = requestedAt + 1_000 * ttl - performance.now();
+    const leftMs = leftMsAfter(performance.now() - requestedAt, 1_000 * ttl);
     return new Candidate(candidacy, deadline, lease, leftMs);
   }
 

@@ -2,6 +2,7 @@ import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promi
 import { jest } from '@jest/globals';
 import { MemoryNode } from '#services/client/cli/testing/memory-node.js';
 import { Relevo, RelevoError } from './index.js';
+import { nextRenewalAt, trustedUntil } from './lease-times.js';
 import { awaitsReply } from '#core/envelope/frames.js';
 
 async function connected(): Promise<{ relevo: Relevo; node: MemoryNode }> {
@@ -33,7 +34,7 @@ test('a lease is kept alive until its client stops', async () => {
 test('after a slow answer, the next keep-alive does not wait for a whole pause', async () => {
   const { relevo } = await connected();
   let sent = 0;
-  // Slower than a third of the time to live, which the answer gives as 3 s.
+  // Slower than the pause for the time to live, which the answer gives as 3 s.
   relevo.lease.keepAliveOnce = () => {
     sent += 1;
     if (sent === 1) nowMs += 1_100;
@@ -44,6 +45,56 @@ test('after a slow answer, the next keep-alive does not wait for a whole pause',
   kept.stop();
   expect(sent).toBe(2);
   await relevo.close();
+});
+
+describe('with a time to live of 12 s, of which a slow clock shows 11', () => {
+  /** Resolves with the time at which the first renewal gives up, counted from the request of a grant that takes 6 s. */
+  async function firstDeadlineOf(hold: (relevo: Relevo) => unknown): Promise<number> {
+    const { relevo } = await connected();
+    const grant = relevo.lease.grant.bind(relevo.lease);
+    const requestedAt = nowMs;
+    relevo.lease.grant = (...values) => {
+      const granted = grant(...values);
+      nowMs += 6_000;
+      return granted;
+    };
+    let deadline = NaN;
+    relevo.lease.keepAliveOnce = (_, { timeoutMs = NaN } = {}) => {
+      deadline = nowMs + timeoutMs - requestedAt;
+      return new Promise(() => undefined);
+    };
+    await hold(relevo);
+    await relevo.close();
+    return deadline;
+  }
+
+  test.each<[string, (relevo: Relevo) => Promise<unknown>]>([
+    ['a lock', (relevo) => relevo.lock('job', { ttl: 12 })],
+    ['a leader', (relevo) => relevo.election('job').campaign('me', { ttl: 12 })],
+    ['keepAlive', async ({ lease }) => lease.keepAlive((await lease.grant(12)).lease)],
+  ])('%s counts 10.8 s from the request of its grant', async (_, hold) => {
+    expect(await firstDeadlineOf(hold)).toBeCloseTo(10_800, -1);
+  });
+
+  test('the time that the caller gives has the same margin', async () => {
+    expect(await firstDeadlineOf(({ lease }) => lease.keepAlive(1, 12_000))).toBeCloseTo(
+      10_800,
+      -1,
+    );
+  });
+
+  test('a lease that another program may have renewed gets the default', async () => {
+    const deadline = await firstDeadlineOf(async ({ lease }) => {
+      const granted = await lease.grant(12);
+      nowMs += 60_000;
+      lease.keepAlive(granted.lease);
+    });
+    expect(deadline).toBeCloseTo(66_000 + 30_000, -1);
+  });
+
+  test('a renewal may take 8 s', () => {
+    expect(trustedUntil(0, 12_000) - nextRenewalAt(0, 12_000)).toBeCloseTo(8_000);
+  });
 });
 
 test('`keepAlive` reports the loss of its lease', async () => {

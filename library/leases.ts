@@ -6,6 +6,7 @@ import type { Calls } from './calls.js';
 import { checkArguments } from './argument-checks.js';
 import { RelevoError } from './error.js';
 import { keysOfLease } from './large-responses.js';
+import { KnownLeases, nextRenewalAt, trustedUntil } from './lease-times.js';
 import { normalizeLeaseId } from './requests.js';
 import { LEASE_SIGNATURES } from './signatures.js';
 import type {
@@ -20,10 +21,8 @@ import type {
   Written,
 } from './types.js';
 
-/** A lease is renewed three times per time to live (TTL), so that two attempts may fail. */
-const KEEP_ALIVES_PER_TTL = 3;
 const RETRY_MS = 200;
-/** How long the first keep-alive may take. Until then, the time to live is not known. */
+/** How long the first keep-alive may take, if the time that the lease has left is not known. */
 const FIRST_KEEP_ALIVE_TIMEOUT_MS = 30_000;
 
 /**
@@ -40,6 +39,7 @@ export class LeaseCalls {
   }
 
   readonly #calls: Calls;
+  readonly #known = new KnownLeases();
 
   /** @internal */
   constructor(calls: Calls) {
@@ -61,7 +61,9 @@ export class LeaseCalls {
   async grant(ttl: number, options: GrantOptions = {}): Promise<LeaseGranted> {
     // With the id 0, the cluster chooses one.
     const request = { TTL: ttl, ID: normalizeLeaseId(options.lease ?? 0) };
+    const sentAt = performance.now();
     const { response, metadata } = await callMethod(this.#calls, 'LeaseGrant', request, options);
+    this.#known.onRenewed(response.ID, sentAt, response.TTL * 1_000);
     return withJsonLease({ ...metadata, lease: response.ID, ttl: response.TTL });
   }
 
@@ -82,16 +84,21 @@ export class LeaseCalls {
    */
   async keepAliveOnce(lease: LeaseId, options: CallOptions = {}): Promise<number> {
     const request = { ID: normalizeLeaseId(lease) };
+    const sentAt = performance.now();
     const { response } = await callMethod(this.#calls, 'LeaseKeepAlive', request, options);
+    this.#known.onRenewed(request.ID, sentAt, response.TTL * 1_000);
     if (response.TTL > 0) return response.TTL;
     const text = `lease ${lease} has expired or was revoked; grant a new one`;
     throw new RelevoError('lease-not-found', 'refused', text);
   }
 
   /**
-   * Renews the lease three times per time to live, until `stop` is called or the lease is lost. The lease counts as
-   * lost if the first keep-alive takes longer than `leftMs` (default 30,000), the milliseconds that it has left now. A
-   * loss is not thrown: `ended` resolves with the error.
+   * Renews the lease about four times per time to live, until `stop` is called or the lease is lost. It counts as lost
+   * after nine tenths of its time without a renewal, because clocks differ. A loss is not thrown: `ended` resolves with
+   * the error.
+   *
+   * `leftMs` is the milliseconds that the lease has left now. The client knows them if it has just granted or renewed
+   * the lease. Otherwise the first keep-alive may take 30 s by default.
    *
    * @example
    * ```ts
@@ -103,9 +110,17 @@ export class LeaseCalls {
    * await relevo.lease.revoke(lease);
    * ```
    */
-  keepAlive(lease: LeaseId, leftMs = FIRST_KEEP_ALIVE_TIMEOUT_MS): KeptAlive {
+  keepAlive(lease: LeaseId, leftMs?: number): KeptAlive {
+    const id = normalizeLeaseId(lease);
+    const now = performance.now();
+    const until =
+      leftMs === undefined ? this.#known.trustedUntil(id, now) : trustedUntil(now, leftMs);
     const controller = new AbortController();
-    const ended = this.#runKeepAliveLoop(normalizeLeaseId(lease), leftMs, controller.signal);
+    const ended = this.#runKeepAliveLoop(
+      id,
+      until ?? now + FIRST_KEEP_ALIVE_TIMEOUT_MS,
+      controller.signal,
+    );
     const stop = (): void => controller.abort();
     return { ended, stop, [Symbol.dispose]: stop };
   }
@@ -113,21 +128,20 @@ export class LeaseCalls {
   /** Returns why the lease was lost; null if the caller stopped. */
   async #runKeepAliveLoop(
     lease: LeaseId,
-    leftMs: number,
+    firstDeadline: number,
     signal: AbortSignal,
   ): Promise<RelevoError | null> {
     const isStopped = (): boolean => signal.aborted;
-    let aliveUntil = performance.now() + leftMs;
+    let aliveUntil = firstDeadline;
     while (!isStopped()) {
       const sentAt = performance.now();
       let pauseMs = RETRY_MS;
       try {
         const timeoutMs = Math.min(TIMER_MS_MAX, Math.max(1, Math.ceil(aliveUntil - sentAt)));
         const ttlMs = (await this.keepAliveOnce(lease, { timeoutMs, signal })) * 1_000;
-        // The server renewed the lease after `sentAt`, so this is a safe lower bound.
-        aliveUntil = sentAt + ttlMs;
-        // The pause also counts from `sentAt`. Otherwise, after a slow answer, the lease could expire during the pause.
-        pauseMs = Math.max(0, sentAt + ttlMs / KEEP_ALIVES_PER_TTL - performance.now());
+        // The server renewed the lease after `sentAt`.
+        aliveUntil = trustedUntil(sentAt, ttlMs);
+        pauseMs = nextRenewalAt(sentAt, ttlMs) - performance.now();
       } catch (error) {
         if (isStopped()) break;
         if (!(error instanceof RelevoError)) throw error;

@@ -34,6 +34,8 @@ export const EVENTS = [
   'connections forgotten',
   'bad proxy behind a balancer',
   'large value on a slow line',
+  'slow holder gives up',
+  'holder leaves a fast cluster',
 ] as const;
 
 export type LibraryEvent = (typeof EVENTS)[number];

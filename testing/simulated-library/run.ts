@@ -1,7 +1,7 @@
 /**
  * Runs one seed. Programs start, work and close at random times, under faults. Then the faults end. The remaining
  * programs must finish their calls without the help of `close`, and their watches and mirrors must catch up. At
- * last they must outlive their proxies, and bad connections.
+ * last they must outlive their proxies, and bad connections. Then a holder is cut off while a clock is slewed.
  */
 import process from 'node:process';
 import { RelevoError } from '#library/error.js';
@@ -15,6 +15,7 @@ import { mirror, watch } from './followers.js';
 import { Host } from './host.js';
 import { Owners } from './owners.js';
 import { Program, type Setup } from './program.js';
+import { cutOffHolder } from './slewed-clock.js';
 import { outliveProxies } from './without-proxy.js';
 import { LibraryWorld } from './world.js';
 import { Writes } from './writes.js';
@@ -106,6 +107,7 @@ class Run {
       program.isOpen ? ['open'] : callsOf(program),
     );
     this.#writes.check();
+    await cutOffHolder(world, ++lastHost);
     world.throwIfFailed();
   }
 

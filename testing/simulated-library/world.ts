@@ -29,6 +29,9 @@ const CLUSTER_FAULTS: readonly FaultKind[] = [
 /** The address of a load balancer in front of all proxies. */
 export const BALANCER = 'balancer';
 
+/** chrony changes the speed of a clock by up to this share. */
+export const SLEW = 1 / 12;
+
 /** One callback of a program, with the ticks and promises that follow from it. */
 interface Turn {
   readonly platform: Platform;
@@ -46,6 +49,15 @@ export class LibraryWorld extends World {
 
   constructor(seed: number, trace: Trace) {
     super(planOf(seed), trace, null, { examineEveryMs: 10_000 });
+  }
+
+  /** In some worlds, all clocks of the cluster are slewed forward. */
+  get isFast(): boolean {
+    return this.plan.clockSkewMax > 0;
+  }
+
+  protected override rate(): number {
+    return 1 + this.plan.clockSkewMax;
   }
 
   add(process: Process): void {
@@ -105,7 +117,7 @@ export class LibraryWorld extends World {
   }
 }
 
-/** A small cluster with correct clocks, and without the simulator's own load. */
+/** A small cluster without the simulator's own load. */
 function planOf(seed: number): Plan {
   const random = ownRandom(seed, 'library');
   return drawPlan(seed, {
@@ -123,7 +135,7 @@ function planOf(seed: number): Plan {
       leaseHolders: 0,
       watchers: 0,
       capacity: 0,
-      clockSkewMax: 0,
+      clockSkewMax: ownRandom(seed, 'slew').chance(0.3) ? SLEW : 0,
       electionTimeoutMsMin: 600,
       heartbeatMs: 150,
       conditions: { delayMin: 1, delayMean: 2, spikeChance: 0, spikeMs: 0, keepAliveMs: 3_000 },

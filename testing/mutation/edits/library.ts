@@ -115,6 +115,20 @@ const EDITS: readonly Edit[] = [
     symptom: 'the oldest candidate wins',
   },
   {
+    name: 'a holder trusts its lease for the whole time to live',
+    file: 'library/lease-times.ts',
+    right: 'TRUSTED_SHARE = 0.9',
+    wrong: 'TRUSTED_SHARE = 1',
+    symptom: 'no two holders at the same time',
+  },
+  {
+    name: 'keepAlive does not count from the grant',
+    file: 'library/leases.ts',
+    right: 'this.#known.trustedUntil(id, now)',
+    wrong: 'null',
+    symptom: 'a holder gives up before its lease ends',
+  },
+  {
     name: 'a watch begins again after a new login',
     file: 'library/watch.ts',
     right: 'position: this.#position }',

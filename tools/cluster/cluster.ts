@@ -120,7 +120,7 @@ export class Cluster {
     const layout = await chooseLayout(options, isFresh);
     refuseWrongAuditLog(layout);
     if (options.tls === true) await ensureCertificates(layout);
-    const wiped = await wipe(layout.dataDirectory);
+    const wiped = await wipe(layout.dataDirectory, layout.record.nodes);
     writeRecord(layout.dataDirectory, layout.record);
     return new Cluster(layout, wiped);
   }
@@ -303,7 +303,7 @@ export class Cluster {
     const id = Math.max(idMin, ...nodes.map((node) => node.id + 1));
     const node = this.#createNode({
       id,
-      name: chooseNodeName(id, nodes),
+      name: chooseNodeName(id, this.#layout),
       ...(await this.#findFreePorts()),
     });
     this.#saveNodes([...this.nodes, node]);

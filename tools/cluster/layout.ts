@@ -3,6 +3,7 @@
  * their settings from this plan, and `Cluster` runs it. The nodes are saved in the data directory (`record.ts`), so
  * that a later run reuses them.
  */
+import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import {
   formatNodeList,
@@ -171,9 +172,12 @@ export function nodesSetting(layout: Pick<Layout, 'record' | 'options'>): string
   );
 }
 
-/** The first name that no other node has. */
-export function chooseNodeName(id: number, others: readonly NodeRecord[]): string {
-  const free = NODE_NAMES.find((name) => others.every((other) => other.name !== name));
+/** The first name that no other node has, and no folder: the data of a removed node stays. */
+export function chooseNodeName(id: number, { record, dataDirectory }: Layout): string {
+  const free = NODE_NAMES.find(
+    (name) =>
+      record.nodes.every((other) => other.name !== name) && !existsSync(join(dataDirectory, name)),
+  );
   return free ?? `node-${id}`;
 }
 

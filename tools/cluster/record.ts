@@ -18,12 +18,18 @@ import { join, resolve } from 'node:path';
 import { clusterNameOf } from '#core/identity/cluster-id.js';
 import { shellQuote } from '#core/text/shell-quote.js';
 import { IDENTITY, readIdentity } from '#core/storage/index.js';
-import { DATA_ROOT, DIRECTORY_MODE, describePortHolder } from '#runtime/config/index.js';
+import {
+  DATA_ROOT,
+  DIRECTORY_MODE,
+  describePortHolder,
+  parseNodeAddress,
+} from '#runtime/config/index.js';
 import { FIRST_NODE_PORT, isPortFree, portsFrom, type NodePorts } from './ports.js';
 import { writeAtomically } from '#runtime/lifecycle/atomic-file.js';
 import { isAlive } from '#runtime/config/host/machine.js';
 import { readLock } from '#runtime/lifecycle/lock/record.js';
 import { ClusterError } from './error.js';
+import { findFormerNodes, identityIn } from './former-nodes.js';
 import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 
 const RECORD_FILE = 'cluster.json';
@@ -130,9 +136,13 @@ export async function refuseRunningCluster(dataDirectory: string, isFresh: boole
 
 /**
  * Removes what a cluster created in the directory, and nothing else. Returns whether there was anything.
- * Throws, and removes nothing, if it cannot remove everything, or if a node may still run and write into the new data.
+ * Throws, and removes nothing, if it cannot remove everything, if a node may still run and write into the new data, or
+ * if one of the `nextNodes` would start with data that stays.
  */
-export async function wipe(dataDirectory: string): Promise<boolean> {
+export async function wipe(
+  dataDirectory: string,
+  nextNodes: readonly NodeRecord[] = [],
+): Promise<boolean> {
   const record = readRecord(dataDirectory);
   if (record === null) return false;
   for (const { name, port } of record.nodes) {
@@ -143,12 +153,35 @@ export async function wipe(dataDirectory: string): Promise<boolean> {
         `${describePortHolder(port)}; stop that process first.`,
     );
   }
-  const names = [...record.nodes.map((node) => node.name), LOG_DIRECTORY, RECORD_FILE];
+  const former = findFormerNodes(dataDirectory, join(dataDirectory, LOG_DIRECTORY), record);
+  for (const name of former) await refuseRunningNode(join(dataDirectory, name));
+  // The members and the logs identify the former nodes, so they go later: a wipe that is interrupted can be repeated.
+  const names = [...former, ...record.nodes.map((node) => node.name), LOG_DIRECTORY, RECORD_FILE];
+  for (const { name } of nextNodes) {
+    if (names.includes(name) || !existsSync(join(dataDirectory, name, IDENTITY))) continue;
+    throw new ClusterError(
+      'foreign-directory',
+      `nothing was deleted, because ${join(dataDirectory, name)} has data that is not of this cluster, ` +
+        `and the new node ${name} needs that folder; move it away.`,
+    );
+  }
   const paths = names.map((name) => join(dataDirectory, name));
   accessSync(dataDirectory, constants.W_OK);
   for (const path of paths) checkRemovable(path);
   for (const path of paths) rmSync(path, { recursive: true, force: true });
   return true;
+}
+
+/** A killed node leaves its lock, and another process may have got its id. So the node's port must be in use too. */
+async function refuseRunningNode(directory: string): Promise<void> {
+  const lock = (await readLock(directory)).record;
+  if (lock?.state !== 'held' || !isAlive(lock.processId)) return;
+  const address = parseNodeAddress(identityIn(directory)?.address ?? '');
+  if (address !== null && (await isPortFree(address.port, address.host))) return;
+  throw new ClusterError(
+    'port-busy',
+    `nothing was deleted, because the node in ${directory} still runs (pid ${lock.processId}); stop that process first.`,
+  );
 }
 
 /** Throws an error of the file system if `path` is a directory that this user cannot empty. */

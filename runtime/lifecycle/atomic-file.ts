@@ -25,6 +25,7 @@ import process from 'node:process';
 import { FILE_MODE } from '../config/host/file-modes.js';
 import { isAlive } from '../config/host/machine.js';
 import { errorCode } from './file-calls.js';
+import { refuseMountedFile } from './mount-point.js';
 
 export class WriteFailed extends Error {
   override readonly name = 'WriteFailed';
@@ -68,6 +69,7 @@ export class AtomicFile {
       // The rename would replace a device, a pipe or a symbolic link with a regular file, instead of writing to it.
       if (lstatSync(path, { throwIfNoEntry: false })?.isFile() === false)
         throw new Error('it is not a regular file');
+      refuseMountedFile(path);
       removeStaleTemporaries(path);
       this.#descriptor = openSync(this.#temporaryPath, 'wx', mode);
     } catch (error) {

@@ -1,6 +1,8 @@
 /** `export --watch` as a process. services/client/cli/commands/export.test.ts has its rules. */
-import { existsSync, readFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { needs } from '../../jest/needs.js';
 import { afterTest, followersOf, sharedCluster, spawnRelevo, until } from '../fixture.js';
 
 test('a watch outlives the loss of the majority, and passes SIGTERM on to its command', async () => {
@@ -32,3 +34,32 @@ test('a watch outlives the loss of the majority, and passes SIGTERM on to its co
   // A short command would have given up, or said that it waits.
   expect(notes).not.toContain('relevo: ');
 });
+
+needs('a mount namespace', spawnSync('unshare', ['-rm', 'true']).status === 0)(
+  'a mounted file',
+  () => {
+    test.each([
+      ['app.txt', []],
+      ['app.env', ['--watch']],
+    ])('%s is refused, even if it has the right content', async (name, options) => {
+      const fixture = await sharedCluster();
+      const { directory, prefix } = fixture;
+      await (await fixture.connect()).put(`${prefix}port`, 1);
+      for (const each of ['outside', name]) writeFileSync(join(directory, each), 'port=1\n');
+      const launcher = [
+        'unshare',
+        '-rm',
+        'sh',
+        '-c',
+        'mount --bind outside "$0" && exec "$@"',
+        name,
+      ];
+      const exporting = spawnRelevo(['export', prefix, '--to', name, ...options], {
+        ...fixture,
+        launcher,
+      });
+      afterTest(() => exporting.child.kill());
+      expect((await exporting).err).toContain('mount its folder instead');
+    });
+  },
+);

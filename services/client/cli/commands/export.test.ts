@@ -136,6 +136,7 @@ test.each([
   ["a/ '' --format env", 'is empty'],
   ['a/ --format env --watch', 'needs --to'],
   ['a/ --format env -- true', 'needs --to FILE and --watch'],
+  ['a/ --to /nowhere/a.env --watch --reload-timeout 1', 'needs a command'],
   ['a/ --format env --keep-case', 'only for --format shell'],
   ['a/ --to /nowhere/a.toml', 'choose one with --format'],
   ['a/ --to /nowhere/a.env --watch --rev 1', 'cannot be used with'],
@@ -200,8 +201,15 @@ describe('--watch', () => {
 
   posixTest('runs the command only when the bytes change, and outlives each failure', async () => {
     await put({ 'a/x': '1', 'b/x': '2' });
-    const watching = watch('a/ b/', 'app.env', 'cat app.env >>log; exit 7');
-    await until(() => notes.includes('sh has ended with 7'));
+    const watching = watch(
+      'a/ b/',
+      'app.env',
+      '[ -e log ] || { : >log; exit 7; }; cat app.env >>log',
+    );
+    await until(() => notes.includes('up to date'));
+    expect(notes).toMatch(
+      /waits for sh.\nsh has ended with 7. It runs again in 1 s.\n.* is up to date.\n$/,
+    );
     await put({ 'a/x': 'hidden', 'a/y/z': 'cannot be in .env' });
     await until(() => notes.includes('the name "y/z"'));
     await client.delete('a/y/z');
@@ -227,6 +235,53 @@ describe('--watch', () => {
     fs.writeFileSync(at('go'), '');
     await until(() => read('log').split('# end').length > 2);
     expect(read('log')).toBe('start\na/x = 3\n# end\n'.repeat(2));
+  });
+
+  posixTest('a restart runs the command if it is owed, and only then', async () => {
+    async function restart(script: string, isDone: () => boolean): Promise<void> {
+      interrupt = new AbortController();
+      const watching = watch('a/', 'app.env', script);
+      await until(isDone);
+      interrupt.abort();
+      await watching;
+    }
+    await put({ 'a/x': '1' });
+    await restart('echo >began; exec sleep 60', () => read('began') !== '');
+    expect(notes).not.toContain('up to date');
+    await restart('cat app.env >>log', () => notes.includes('up to date'));
+    expect(fs.readdirSync(world.planDirectory).sort()).toEqual(['app.env', 'began', 'log']);
+
+    // The note about this key shows that the first read is over.
+    await client.put('a/expires', '', { ttl: 60 });
+    interrupt = new AbortController();
+    void watch('a/', 'app.env', 'cat app.env >>log');
+    await until(() => notes.includes('Left out'));
+    await put({ 'a/x': '2' });
+    await until(() => read('log').includes('x=2') && notes.endsWith('is up to date.\n'));
+    expect([read('log'), notes.split('waits for').length - 1]).toEqual(['x=1\nx=2\n', 1]);
+  });
+
+  posixTest('a command that hangs is ended, and tried again', async () => {
+    await put({ 'a/x': '1' });
+    void watch('a/ --reload-timeout 500ms', 'app.env', '[ -e go ] || exec sleep 60');
+    await until(() => notes.includes('sh did not finish in time. It runs again in 1 s.'));
+    expect(notes).toContain('sh still runs after 0.5 s');
+    expect(notes).not.toContain('up to date');
+    fs.writeFileSync(at('go'), '');
+    await until(() => notes.endsWith('is up to date.\n'));
+  });
+
+  posixTest('a success is not "up to date" while newer settings are wrong', async () => {
+    await put({ 'a/x': '1' });
+    void watch('a/', 'app.env', 'until [ -e go ]; do sleep 0.02; done');
+    await until(() => read('app.env') !== '');
+    await put({ 'a/y/z': '' });
+    await until(() => notes.includes('the name "y/z"'));
+    fs.writeFileSync(at('go'), '');
+    await until(() => !fs.existsSync(at('.app.env.reload')));
+    expect(notes).not.toContain('up to date');
+    await client.delete('a/y/z');
+    await until(() => notes.endsWith('is up to date.\n'));
   });
 
   posixTest('tries a failed write again, without a further change', async () => {

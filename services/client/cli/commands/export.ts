@@ -9,6 +9,7 @@ import { escapeNonAscii, writeKeyLines } from '../export/key-lines.js';
 import {
   EXPORT_FORMATS,
   parseRequest,
+  RELOAD_TIMEOUT_SECONDS,
   type ExportOptions,
   type ExportRequest,
 } from '../export/request.js';
@@ -18,6 +19,7 @@ import { WatchedFile } from '../export/watched-file.js';
 import type { Invocation } from '../invocation.js';
 import { momentOption, NEWEST_REVISION, resolveMoment } from '../moment.js';
 import { ENDED_KEYS_NOTE } from '../output/time-left.js';
+import { parseSeconds } from '../option-values.js';
 import { NO_LIMIT, readPages, type Page } from '../pages.js';
 import { addPrefixOptions } from '../prefix-options.js';
 import { formatKeyCount } from '../undo/preview.js';
@@ -35,8 +37,10 @@ value, a prefix without keys, and more than import reads. A later prefix wins.
   yaml         but 1.10, 007 and no stay text.
 
 --to keeps the mode and owner of the file. Only you can read a new file.
+For a container, mount the file's folder: a mounted file never changes.
 With --watch, a command after -- runs whenever the file's bytes have changed:
   relevo export base/ production/ --to app.yaml --watch -- systemctl reload app
+It runs again, ever more slowly, until it exits with 0, also after a restart.
 After the start, an outage, a wrong value or a failed command ends nothing.`;
 
 export const exportKeys: Command<[string[], string[]], ExportOptions> = {
@@ -56,6 +60,11 @@ export const exportKeys: Command<[string[], string[]], ExportOptions> = {
       )
       .option('--to <file>', 'replace this file atomically, instead of printing')
       .addOption(new Option('--watch', 'keep that file up to date').conflicts('rev'))
+      .option(
+        '--reload-timeout <time>',
+        `end the command after this time (default: ${RELOAD_TIMEOUT_SECONDS}s)`,
+        parseSeconds,
+      )
       .addOption(momentOption('--rev', 'read the keys at this revision or time'));
     addPrefixOptions(parser).addHelpText('after', HELP);
   },

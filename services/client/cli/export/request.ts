@@ -12,6 +12,8 @@ import { SETTINGS_FORMATS } from './settings-file.js';
 export const EXPORT_FORMATS = ['text', ...SETTINGS_FORMATS] as const;
 type ExportFormat = (typeof EXPORT_FORMATS)[number];
 
+export const RELOAD_TIMEOUT_SECONDS = 30;
+
 const DESCRIPTOR = /^\/(dev\/std(in|out|err)|(dev|proc\/\w+)\/fd\/\d+)$/;
 
 export interface ExportOptions extends PrefixOptions {
@@ -19,6 +21,8 @@ export interface ExportOptions extends PrefixOptions {
   readonly rev?: Moment;
   readonly to?: string;
   readonly watch?: true;
+  /** In seconds. */
+  readonly reloadTimeout?: number;
 }
 
 export interface ExportRequest {
@@ -28,6 +32,7 @@ export interface ExportRequest {
   /** Null means standard output. */
   readonly path: string | null;
   readonly command: readonly string[];
+  readonly reloadTimeoutMs: number;
 }
 
 /** The two lists are the arguments before and after `--`. Throws a UsageError for options that do not fit together. */
@@ -49,6 +54,10 @@ export function parseRequest(
   refuse(options.watch === true && path === null, '--watch needs --to FILE');
   refuse(command.length > 0 && !options.watch, 'a command after -- needs --to FILE and --watch');
   refuse(
+    options.reloadTimeout !== undefined && command.length === 0,
+    '--reload-timeout needs a command after --',
+  );
+  refuse(
     format !== 'shell' && (options.keepCase === true || options.allow.length > 0),
     '--keep-case and --allow are only for --format shell',
   );
@@ -64,7 +73,8 @@ export function parseRequest(
   const [first = '', ...others] = prefixes;
   const [source = { prefix: invocation.key(first), isOptional: true }, ...later] =
     format === 'text' ? [] : parseSources(invocation, [first, ...others], options);
-  return { format, sources: [source, ...later], path, command };
+  const reloadTimeoutMs = Math.round(1_000 * (options.reloadTimeout ?? RELOAD_TIMEOUT_SECONDS));
+  return { format, sources: [source, ...later], path, command, reloadTimeoutMs };
 }
 
 function chooseFormat(path: string | null): ExportFormat {

@@ -1,6 +1,7 @@
 /**
  * `export --watch` keeps a file equal to the settings. After the start, no error ends it: the file keeps its last good
- * content. A slow command does not hold back the next content.
+ * content. A slow command does not hold back the next content. "Up to date" means that the file has the newest
+ * settings, and that the command has succeeded with them.
  */
 import { once } from 'node:events';
 import process from 'node:process';
@@ -9,16 +10,20 @@ import type { Snapshot, Source } from '#library/settings/layers.js';
 import { TERMINATED_STATUS } from '#runtime/lifecycle/signals.js';
 import { exitCodeForError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
-import { ReloadCommand } from './reload-command.js';
+import { ReloadCommand, type ReloadOptions } from './reload-command.js';
 import type { Content } from './settings-file.js';
 import { updateTarget } from './target-file.js';
 
 /** A full disk may get room again, and no further change may come. */
 const WRITE_RETRY_MS = 1_000;
 
+/** What can keep the file from being up to date. */
+type Place = 'cluster' | 'settings' | 'file';
+
 export interface WatchOptions {
   readonly path: string;
   readonly command: readonly string[];
+  readonly reloadTimeoutMs: number;
   readonly sources: readonly Source[];
   render(snapshot: Snapshot): Promise<Content>;
 }
@@ -27,18 +32,24 @@ export class WatchedFile {
   readonly #invocation: Invocation;
   readonly #options: WatchOptions;
   readonly #terminated = new AbortController();
-  readonly #command: ReloadCommand;
+  readonly #command: ReloadCommand | null;
   #retry: NodeJS.Timeout | undefined;
-  /** The last problem that was reported, or null if the file is up to date. */
-  #problem: string | null = null;
+  /** The problems that were reported, and still exist. */
+  readonly #problems = new Map<Place, string>();
+  /** It is true from a change or a problem until the message that the file is up to date. */
+  #mustConfirm: boolean;
 
   constructor(invocation: Invocation, options: WatchOptions) {
     this.#invocation = invocation;
     this.#options = options;
-    const ended = AbortSignal.any([invocation.signal, this.#terminated.signal]);
-    this.#command = new ReloadCommand(options.command, ended, (text) =>
-      invocation.print.note(text),
-    );
+    const reload: ReloadOptions = {
+      ...options,
+      signal: AbortSignal.any([invocation.signal, this.#terminated.signal]),
+      note: (text) => this.#note(text),
+      onDone: () => this.#confirmIfTrue(),
+    };
+    this.#command = options.command.length === 0 ? null : new ReloadCommand(reload);
+    this.#mustConfirm = this.#command?.isOwed === true;
   }
 
   /** Resolves at Ctrl+C. Rejects if `first` can't be written. */
@@ -53,14 +64,14 @@ export class WatchedFile {
     try {
       this.#write({ bytes: first, warnings: [] });
       const listener = {
-        onSnapshot: (snapshot: Snapshot) =>
-          this.#options.render(snapshot).then(
-            (content) => this.#writeUntilDone(content),
-            (error: unknown) => this.#reportError(error),
-          ),
-        onStale: () => this.#note('The cluster does not answer, so the file may be out of date.'),
-        onFresh: () => this.#note('The settings can be read again.'),
-        onRefused: (error: Error) => this.#note(this.#keepsFile(error.message)),
+        onSnapshot: (snapshot: Snapshot) => this.#render(snapshot),
+        onStale: () =>
+          this.#report('cluster', 'The cluster does not answer, so the file may be out of date.'),
+        onFresh: () => {
+          this.#note('The settings can be read again.');
+          this.#clear('cluster');
+        },
+        onRefused: (error: Error) => this.#report('cluster', this.#keepsFile(error.message)),
       };
       followSettings(client, this.#options.sources, listener, [signal]);
       if (!signal.aborted) await once(signal, 'abort');
@@ -71,12 +82,23 @@ export class WatchedFile {
   }
 
   #write({ bytes, warnings }: Content): void {
-    const { path } = this.#options;
-    const hasChanged = updateTarget(path, bytes);
+    const hasChanged = updateTarget(this.#options.path, bytes, () => this.#command?.markAsOwed());
     if (hasChanged) for (const warning of warnings) this.#note(warning);
-    if (hasChanged || this.#problem !== null) this.#note(`${path} is up to date.`);
-    if (hasChanged) this.#command.request();
-    this.#problem = null;
+    this.#mustConfirm ||= hasChanged;
+    this.#command?.runIfMarked();
+    this.#clear('file');
+  }
+
+  async #render(snapshot: Snapshot): Promise<void> {
+    let content: Content;
+    try {
+      content = await this.#options.render(snapshot);
+    } catch (error) {
+      this.#reportError('settings', error);
+      return;
+    }
+    this.#problems.delete('settings');
+    this.#writeUntilDone(content);
   }
 
   #writeUntilDone(content: Content): void {
@@ -85,18 +107,34 @@ export class WatchedFile {
     try {
       this.#write(content);
     } catch (error) {
-      this.#reportError(error);
+      this.#reportError('file', error);
       this.#retry = setTimeout(() => this.#writeUntilDone(content), WRITE_RETRY_MS);
     }
   }
 
-  #reportError(error: unknown): void {
+  #reportError(place: Place, error: unknown): void {
     if (exitCodeForError(error) === null) throw error;
     // The name of the temporary file differs in each attempt.
     const { message, cause } = error as Error;
-    const problem = (cause as NodeJS.ErrnoException | undefined)?.code ?? message;
-    if (problem !== this.#problem) this.#note(this.#keepsFile(message));
-    this.#problem = problem;
+    const code = (cause as NodeJS.ErrnoException | undefined)?.code;
+    this.#report(place, this.#keepsFile(message), code);
+  }
+
+  #report(place: Place, text: string, problem = text): void {
+    if (problem !== this.#problems.get(place)) this.#note(text);
+    this.#problems.set(place, problem);
+    this.#mustConfirm = true;
+  }
+
+  #clear(place: Place): void {
+    this.#problems.delete(place);
+    this.#confirmIfTrue();
+  }
+
+  #confirmIfTrue(): void {
+    if (!this.#mustConfirm || this.#problems.size > 0 || this.#command?.isOwed === true) return;
+    this.#mustConfirm = false;
+    this.#note(`${this.#options.path} is up to date.`);
   }
 
   #keepsFile(reason: string): string {

@@ -39,8 +39,8 @@ export const PROXY_SETTINGS = {
   apiHosts: optionalSetting('API_HOSTS', {
     default: 'none',
     description:
-      'More host names under which clients may use plain HTTP without TLS. IP addresses, names without a dot ' +
-      'and the names in PROXY_ENDPOINTS always work.',
+      'More host names under which clients may use plain HTTP without TLS. IP addresses, names without a dot, ' +
+      'private names such as *.internal, and those in PROXY_ENDPOINTS always work.',
     parser: parsers.hosts,
   }),
   httpPort: setting('PROXY_HTTP_PORT', {

@@ -146,7 +146,7 @@ test('without a majority, only a request that did nothing gets a status that cli
   const [leader, [follower = '']] = [await leaderOf(cluster), await followersOf(cluster)];
   cluster.pause(follower);
   expect(await http(`POST ${key}?add=1`)).toMatchObject({
-    status: 520,
+    status: 424,
     headers: { 'relevo-outcome': 'unknown' },
   });
 

@@ -367,7 +367,7 @@ test('a prefix is whole, or has pages, and its tag follows only its own keys', a
     for (let query = first; query !== undefined;) {
       const { text, headers } = await http(`GET ${path}${query}`);
       paged.push(...Object.entries(JSON.parse(text) as object));
-      query = /^<(.*)>; rel="next"$/.exec(String(headers['link']))?.[1];
+      query = /^<\.\/(?:prefix)?(.*)>; rel="next"$/.exec(String(headers['link']))?.[1];
     }
     expect(paged).toEqual(entries);
   }

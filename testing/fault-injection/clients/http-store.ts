@@ -18,7 +18,7 @@ export const MISSING: Status = { value: null, version: 0, modRevision: 0 };
 
 /** Clients repeat a request after these statuses, so they must mean that nothing has happened. */
 const REPEATED = new Set([429, 500, 502, 503, 504]);
-const UNKNOWN_OUTCOME = 520;
+const UNKNOWN_OUTCOME = 424;
 
 interface Reply {
   readonly status: number;

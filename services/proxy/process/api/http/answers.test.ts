@@ -18,7 +18,7 @@ test('a write that may have happened never gets a status that clients repeat', (
   ];
   for (const error of errors) {
     expect(failureAnswer(error, 'write')).toMatchObject({
-      status: 520,
+      status: 424,
       headers: { 'relevo-outcome': 'unknown' },
     });
     expect(failureAnswer(error, 'read').status).toBe(503);
@@ -30,6 +30,12 @@ test('each error after which nothing has happened gets a status that clients rep
     expect(REPEATED).toContain(
       failureAnswer(new RelevoError(code, 'not-done', ''), 'write').status,
     );
+});
+
+test('an error names its charset', () => {
+  expect(failureAnswer(new RelevoError('timeout', 'unknown', ''), 'read').headers).toMatchObject({
+    'content-type': 'application/json; charset=utf-8',
+  });
 });
 
 test('with a request id, a refusal keeps its status, and a lost answer asks for a retry', () => {

@@ -1,6 +1,6 @@
 /**
- * The answers of plain HTTP, and the status of each error. Clients and balancers repeat a request after 429, 500 and
- * 502 to 504, so these statuses mean that nothing has happened.
+ * The answers of plain HTTP, and the status of each error. Clients and balancers repeat a request after 429, and some
+ * after any status from 500 on. So with these statuses, a repetition must be safe.
  */
 import type { OutgoingHttpHeaders } from 'node:http';
 import { ERRORS, errorRule, isAnswerMissing, Status, type ErrorCode } from '#core/api/errors.js';
@@ -18,9 +18,10 @@ export interface Answer {
   readonly body?: string | Uint8Array | (() => Iterable<string>);
 }
 
-export const JSON_TYPE = 'application/json';
-/** The write may have happened. No standard defines this status, so no client repeats the request by itself. */
-const UNKNOWN_OUTCOME = 520;
+/** Without the charset, Windows PowerShell reads Latin-1. */
+export const JSON_TYPE = 'application/json; charset=utf-8';
+/** The write may have happened. Only with a request id may a client repeat it. */
+const UNKNOWN_OUTCOME = { write: 424, 'repeatable write': 520 };
 
 /** A request that the proxy refuses for its form. `answer` says why. */
 export class BadRequest extends Error {
@@ -118,7 +119,7 @@ export function failureAnswer(error: unknown, attempt: Attempt): Answer {
     attempt === 'write' || isRefused
       ? 'the write may have happened: read the key before you write again'
       : 'the write may have happened: repeat it with the same request id';
-  return errorAnswer(isRefused ? status : UNKNOWN_OUTCOME, {
+  return errorAnswer(isRefused ? status : UNKNOWN_OUTCOME[attempt], {
     code,
     outcome,
     message: advised(advice),

@@ -31,6 +31,23 @@ test('the names of PROXY_ENDPOINTS are allowed on any port, and no name below th
     expect(isAllowed(config, { host })).toBe(false);
 });
 
+test.each([
+  ['relevo.localhost', true],
+  ['host.docker.internal:2379', true],
+  ['IP-10-0-0-5.EC2.Internal.', true],
+  ['relevo.default.svc', true],
+  ['relevo.default.svc.cluster.local:2379', true],
+  ['printer.local', false],
+  ['relevo.cluster.local', false],
+  ['svc.cluster.local', false],
+  ['a.svc-cluster.local', false],
+  ['a.internal.example', false],
+  ['a.notinternal', false],
+  ['a.internal:1.evil.example', false],
+])('the name %s is allowed without a setting: %s', (host, expected) => {
+  expect(isAllowed({}, { host })).toBe(expected);
+});
+
 test('an allowed origin does not excuse a foreign name', () => {
   expect(
     isAllowed({ corsOrigins: ['*'] }, { host: 'evil.example', origin: 'http://evil.example' }),

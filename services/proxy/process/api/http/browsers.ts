@@ -47,6 +47,12 @@ const isSpeculative = ({ headers }: IncomingMessage): boolean =>
 
 const normalize = (name: string): string => name.toLowerCase().replace(/\.$/, '');
 
+/**
+ * The names of Docker, EC2 and Kubernetes, which nobody can register. Any device on a LAN can claim another name that
+ * ends with `.local`.
+ */
+const PRIVATE_NAME = /\.(localhost|internal|svc|svc\.cluster\.local)$/;
+
 export class BrowserGuard {
   /** The setting CORS. */
   readonly origins: readonly string[];
@@ -86,7 +92,8 @@ export class BrowserGuard {
     const hasTls = callerNames(socket) !== undefined;
     if (host === this.#allowedHost || hasTls) return null;
     const name = hostOf(host);
-    if (name.includes('.') && isIP(name) === 0 && !this.#names.has(normalize(name)))
+    const isOurs = this.#names.has(normalize(name)) || PRIVATE_NAME.test(normalize(name));
+    if (name.includes('.') && isIP(name) === 0 && !isOurs)
       return `a web page could have given the name ${quote(name)} to this proxy; if it is yours, add it to API_HOSTS on the proxy`;
     this.#allowedHost = host;
     return null;

@@ -135,17 +135,18 @@ const ERRORS = {
   413: 'The key and the value are larger than `MAX_REQUEST_BYTES`.',
   415: 'The request has a `Content-Encoding`.',
   422: 'The answer does not fit into the memory of the proxy.',
+  424: 'The write may have happened. Read the key before you write again.',
   429: 'The proxy or the cluster is overloaded. Nothing has happened.',
   431: 'The URL and the headers have more than 64 KiB.',
   500: 'The cluster has refused the request. Nothing has happened.',
   501: 'This needs the nodes of Relevo, and the proxy stands in front of etcd.',
   503: 'The cluster cannot serve the request now. Nothing has happened.',
   507: 'The cluster is full.',
-  520: 'The write may have happened.',
+  520: 'The write may have happened. Repeat it with the same request id.',
 };
 type ErrorStatus = keyof typeof ERRORS;
 const ANY_ERRORS: ErrorStatus[] = [400, 401, 403, 409, 412, 413, 415, 422, 429, 431, 500, 501, 503];
-const WRITE_ERRORS: ErrorStatus[] = [507, 520];
+const WRITE_ERRORS: ErrorStatus[] = [424, 507, 520];
 
 interface Operation {
   readonly id: string;

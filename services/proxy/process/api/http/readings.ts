@@ -78,8 +78,8 @@ export function keySubject(send: Send, key: ByteString): Subject {
   };
 }
 
-/** Throws a `BadRequest`. */
-export function prefixSubject(send: Send, prefix: ByteString, query: Query): Subject {
+/** `path` is that of the request, as it was sent. Throws a `BadRequest`. */
+export function prefixSubject(send: Send, prefix: ByteString, query: Query, path: string): Subject {
   const { limit = 0, after } = query;
   if (after?.startsWith(prefix) === false)
     throw new BadRequest('the parameter after lacks the prefix; give the whole name of a key');
@@ -87,7 +87,9 @@ export function prefixSubject(send: Send, prefix: ByteString, query: Query): Sub
   const first = after === undefined ? prefix || '\0' : `${after}\0`;
   const keys = { key: first, rangeEnd: afterPrefix(prefix) };
   const named = query.prefix === undefined ? '' : `prefix=${encodePercents(prefix)}&`;
-  const nextPage = `?${named}limit=${limit}&after=`;
+  // Java drops the path's last segment if a link has only a query. A whole path would be wrong behind a reverse proxy.
+  const segment = path.slice(path.lastIndexOf('/') + 1).replace(/[^\w%.~-]/g, encodePercents);
+  const nextPage = `./${segment}?${named}limit=${limit}&after=`;
 
   const read: Subject['read'] = async (call, keysOnly) => {
     const response = await send('Range', { ...keys, limit, keysOnly }, call);

@@ -35,7 +35,7 @@ export function routeRequest({ url = '', method = '', headers }: IncomingMessage
   }
 
   const endsAt = query.wait === undefined ? 0 : performance.now() + query.wait;
-  return { route, key, query, conditions: readConditions(headers), endsAt };
+  return { route, path, key, query, conditions: readConditions(headers), endsAt };
 }
 
 const isPathOf = ({ path, named }: Resource, given: string): boolean =>

@@ -40,6 +40,7 @@ export interface Services {
 }
 
 export interface Input {
+  readonly path: string;
   /** The key or the prefix. */
   readonly key: ByteString;
   readonly query: Query;
@@ -101,7 +102,12 @@ function getKey(services: Services, input: Input, call: ApiCall): Promise<Answer
 }
 
 function getPrefix(services: Services, input: Input, call: ApiCall): Promise<Answer> {
-  return get(services, prefixSubject(services.send, input.key, input.query), input, call);
+  return get(
+    services,
+    prefixSubject(services.send, input.key, input.query, input.path),
+    input,
+    call,
+  );
 }
 
 function get({ polls }: Services, subject: Subject, input: Input, call: ApiCall): Promise<Answer> {

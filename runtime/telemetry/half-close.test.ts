@@ -15,8 +15,9 @@ beforeEach(async () => {
     port: 0,
     notReady: () => null,
     metrics: Object.assign(new Metrics({ node: 'ada' }), { text }),
-    handleOtherPath(_request, response: ServerResponse, keepOpen) {
-      keepOpen(0);
+    handleOtherPath({ url }, response: ServerResponse, keepOpen) {
+      if (url === '/health') void text().then((body) => response.end(body));
+      else keepOpen(0);
       closed = once(response, 'close');
       return true;
     },
@@ -29,8 +30,8 @@ async function answerAfterHalfClose(path: string): Promise<string> {
   return (await client.toArray()).join('');
 }
 
-test('the metrics arrive after a half-close', async () => {
-  expect(await answerAfterHalfClose('/metrics')).toMatch(/^HTTP\/1.1 200[^]*up 1\n$/);
+test.each(['/metrics', '/health'])('%s arrives after a half-close', async (path) => {
+  expect(await answerAfterHalfClose(path)).toMatch(/^HTTP\/1.1 200[^]*up 1\n$/);
 });
 
 test('a half-close ends an answer that may last for ever', async () => {

@@ -1,6 +1,7 @@
 /** A client of HTTP/1.1 may end its half of the connection after its request, as `nc -N` does. */
-import type { Server, ServerResponse } from 'node:http';
+import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
+import { isHttp2, type HttpResponse } from '../rpc/server/http-exchange.js';
 
 /** Lets the server finish its answer. By default, Node ends its own half at once. */
 export function answerAfterHalfClose(server: Server): void {
@@ -11,12 +12,18 @@ export function answerAfterHalfClose(server: Server): void {
 
 /**
  * For an answer that may wait without a limit. A half-close looks the same as a client that has left, whose watch or
- * wait for a lock would otherwise stay for ever. etcd cancels the calls of its API too.
+ * wait for a lock would otherwise stay for ever.
  */
-export function cancelAtHalfClose(response: ServerResponse): void {
+export function cancelAtHalfClose(response: HttpResponse): void {
+  onHalfClose(response, () => void response.req.socket.end());
+}
+
+/** Calls `listener`, perhaps at once, if the client ends its half before the response is sent. */
+export function onHalfClose(response: HttpResponse, listener: () => void): void {
+  // A client of HTTP/2 resets the stream when it leaves.
+  if (isHttp2(response.req)) return;
   const { socket } = response.req;
-  const end = (): void => void socket.end();
-  if (socket.readableEnded) end();
-  socket.once('end', end);
-  response.once('close', () => socket.off('end', end));
+  if (socket.readableEnded) listener();
+  socket.once('end', listener);
+  response.once('close', () => socket.off('end', listener));
 }

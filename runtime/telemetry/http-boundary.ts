@@ -6,6 +6,7 @@
 import type { IncomingMessage, RequestListener, ServerOptions, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { guardListeners, INTERNAL_ERROR, requestErrors } from '../rpc/request-errors.js';
+import type { HttpResponse } from '../rpc/server/http-exchange.js';
 import { findSlot } from '../rpc/limits/connection-limit.js';
 import { ClientMemory } from '#core/memory/client-memory.js';
 import { CALL_BYTES, peerOf, reserveFor } from '../rpc/limits/port-memory.js';
@@ -42,7 +43,6 @@ export function guardedHttp(
 ): RequestListener {
   const waitingCounts = new WeakMap<Socket, number>();
   return (request, response) => {
-    const fail = failResponse(response, logLabel);
     const runHandler = (): void => {
       const slot = findSlot(request.socket);
       slot?.setIdle(false);
@@ -51,14 +51,7 @@ export function guardedHttp(
         slot?.setIdle(true);
         release();
       });
-      guardListeners(request, fail);
-      guardListeners(response, fail);
-      try {
-        const result = handle(request, response);
-        if (result instanceof Promise) result.catch(fail);
-      } catch (error) {
-        fail(error);
-      }
+      runGuarded(logLabel, response, () => handle(request, response));
     };
     if (response.socket !== null) {
       runHandler();
@@ -80,6 +73,19 @@ export function guardedHttp(
       });
     });
   };
+}
+
+/** Runs a handler, in either version of HTTP. An error of it, or of a listener, ends only that request. */
+export function runGuarded(logLabel: string, response: HttpResponse, handle: () => unknown): void {
+  const fail = failResponse(response, logLabel);
+  guardListeners(response.req, fail);
+  guardListeners(response, fail);
+  try {
+    const result = handle();
+    if (result instanceof Promise) result.catch(fail);
+  } catch (error) {
+    fail(error);
+  }
 }
 
 /**
@@ -126,7 +132,7 @@ function estimateBytes(texts: readonly string[]): number {
  * Returns an error handler that logs the error and ends the response. Use it for a promise that the
  * handler does not return.
  */
-export function failResponse(response: ServerResponse, logLabel: string): (error: unknown) => void {
+export function failResponse(response: HttpResponse, logLabel: string): (error: unknown) => void {
   return (error) => {
     requestErrors.add('http', logLabel, error);
     if (response.writableEnded) return;

@@ -14,6 +14,7 @@ import https from 'node:https';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { listen } from '../rpc/server/connection-gate.js';
+import type { HttpResponse } from '../rpc/server/http-exchange.js';
 import { http1Refusal } from '../rpc/server/protocol-detection.js';
 import { admit, type ConnectionLimit } from '../rpc/limits/connection-limit.js';
 import { answerAfterHalfClose, cancelAtHalfClose } from './half-close.js';
@@ -43,7 +44,7 @@ export interface HttpPortOptions {
   ) => boolean;
 }
 
-/** Sets how long this response may be idle. */
+/** Sets how long this response may be idle. A half-close then ends it. */
 export type KeepOpen = (timeoutMs: number) => void;
 
 export interface HttpPort {
@@ -68,7 +69,10 @@ export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort>
       const { socket } = request;
       socket.setTimeout(IDLE_TIMEOUT_MS);
       response.once('close', () => socket.setTimeout(0));
-      route(options, request, response, (ms) => socket.setTimeout(ms));
+      route(options, request, response, (ms) => {
+        socket.setTimeout(ms);
+        cancelAtHalfClose(response);
+      });
     },
     options.memory,
     PIPELINED_MAX,
@@ -116,9 +120,8 @@ function route(
       `${path.slice(0, QUOTED_PATH_MAX)} requires a client certificate of this cluster; /livez and /readyz do not\n`,
     );
   } else if (!HEALTH_PATHS.has(path) && path !== '/metrics') {
-    if (options.handleOtherPath?.(request, response, keepOpen) === true)
-      cancelAtHalfClose(response);
-    else send(response, 404, 'no such page; try /livez, /readyz or /metrics\n');
+    if (options.handleOtherPath?.(request, response, keepOpen) !== true)
+      send(response, 404, 'no such page; try /livez, /readyz or /metrics\n');
   } else if (request.method !== 'GET' && request.method !== 'HEAD') {
     response.setHeader('allow', 'GET, HEAD');
     send(response, 405, `${path} accepts only GET requests\n`);
@@ -143,7 +146,7 @@ function isRefused(socket: Socket, { secure }: HttpPortOptions): boolean {
 }
 
 export function send(
-  response: ServerResponse,
+  response: HttpResponse,
   status: number,
   body: string | Buffer,
   contentType = 'text/plain; charset=utf-8',

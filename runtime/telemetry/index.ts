@@ -8,7 +8,13 @@ export {
   send,
   startHttpPort,
 } from './http-port.js';
-export { countHttpCall, failResponse, guardedHttp, HTTP_OPTIONS } from './http-boundary.js';
+export {
+  countHttpCall,
+  failResponse,
+  guardedHttp,
+  HTTP_OPTIONS,
+  runGuarded,
+} from './http-boundary.js';
 export { escapeControl } from '#core/text/safe-text.js';
 export { logEvent } from './event-log.js';
 export { type Log, Logger, type LoggerOptions } from './logger.js';

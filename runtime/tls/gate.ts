@@ -24,12 +24,6 @@ export function callerNames(socket: Duplex): CertificateNames | undefined {
   return CALLERS.get(socket);
 }
 
-/** Gives `inner`, an in-memory connection that carries a request of `socket`, the same verified caller. */
-export function shareCaller(socket: Duplex, inner: Duplex): void {
-  const names = CALLERS.get(socket);
-  if (names !== undefined) CALLERS.set(inner, names);
-}
-
 export interface GateEvents {
   /** The caller is accepted, and `callerNames` returns its identity. */
   passed(socket: TLSSocket): void;

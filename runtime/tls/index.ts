@@ -3,7 +3,7 @@
  */
 export { checkIdentities, warnDaily } from './expiry.js';
 export { readFileValidity, readMaterial, TlsProblem, type Profile } from './files.js';
-export { callerNames, CLUSTER_SERVER_NAME, shareCaller, TlsGate } from './gate.js';
+export { callerNames, CLUSTER_SERVER_NAME, TlsGate } from './gate.js';
 export { TlsIdentity } from './identity.js';
 export { isLoopback, PLAINTEXT, checkPlaintextHosts, type Plaintext } from './plaintext.js';
 export { hasHost } from './names.js';

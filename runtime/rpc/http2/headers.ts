@@ -107,7 +107,6 @@ export class RequestReader {
 /** Validates the fields of a block, and separates the headers of the transport from the metadata for the handler. */
 function readRequest(fields: readonly Field[]): RequestHead {
   const headers = new Map<string, string>();
-  const metadata = new Metadata();
   let isValid = true;
   let pseudoCount = 0;
   for (const [index, [name, value]] of fields.entries()) {
@@ -116,9 +115,13 @@ function readRequest(fields: readonly Field[]): RequestHead {
       isValid &&= index === pseudoCount && !headers.has(name) && !FORBIDDEN_IN_VALUE.test(value);
       pseudoCount += 1;
     } else isValid &&= isValidField(name, value);
-    if (!TRANSPORT_HEADERS.has(name)) addMetadata(metadata, name, value);
-    else if (!headers.has(name)) headers.set(name, value);
+    if (TRANSPORT_HEADERS.has(name) && !headers.has(name)) headers.set(name, value);
   }
+  const httpFields = isGrpc(headers) ? null : fields;
+  const metadata = new Metadata();
+  if (httpFields === null)
+    for (const [name, value] of fields)
+      if (!TRANSPORT_HEADERS.has(name)) addMetadata(metadata, name, value);
   isValid &&= pseudoCount === 0 || REQUIRED_HEADERS.every((name) => headers.get(name));
   const timeout = headers.get('grpc-timeout');
   const kind = pseudoCount === 0 ? 'trailers' : 'request';
@@ -126,7 +129,7 @@ function readRequest(fields: readonly Field[]): RequestHead {
     kind: isValid ? kind : 'malformed',
     path: headers.get(':path') ?? '',
     authority: headers.get(':authority') ?? '',
-    httpFields: isGrpc(headers) ? null : fields,
+    httpFields,
     encoding: headers.get('grpc-encoding') ?? 'identity',
     timeout: timeout ?? '',
     timeoutMs: timeout === undefined ? Infinity : parseTimeoutMs(timeout),

@@ -210,10 +210,13 @@ export function encodeFields(fields: readonly Field[]): Buffer {
   return Buffer.from(fields.map(encodeField).join(''), 'latin1');
 }
 
+/** The first index of each name. Entries with one name follow each other. */
+const STATIC_INDEXES = new Map(STATIC_TABLE.map(([name], at) => [name, at + 1] as const).reverse());
+
 function encodeField([name, value]: Field): string {
-  const exactMatch = STATIC_TABLE.findIndex((entry) => entry[0] === name && entry[1] === value);
-  if (exactMatch >= 0) return String.fromCharCode(INDEXED_FIELD + exactMatch + 1);
-  const index = STATIC_TABLE.findIndex((entry) => entry[0] === name) + 1;
+  const index = STATIC_INDEXES.get(name) ?? 0;
+  for (let at = index; at > 0 && STATIC_TABLE[at - 1]?.[0] === name; at += 1)
+    if (STATIC_TABLE[at - 1]?.[1] === value) return String.fromCharCode(INDEXED_FIELD + at);
   return encodeInteger(index, 4) + (index === 0 ? encodeString(name) : '') + encodeString(value);
 }
 

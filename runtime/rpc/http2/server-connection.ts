@@ -19,7 +19,7 @@ import {
   type FloodLimits,
   type ServerContext,
 } from '../limits/http2-limits.js';
-import type { HttpExchange } from '../server/http-bridge.js';
+import type { HttpHandler } from '../server/http-exchange.js';
 import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
 import { Connection, type Http2Limits } from './connection.js';
 import type { FrameReader } from './frame-reader.js';
@@ -36,7 +36,7 @@ import {
 } from './frames.js';
 import { RequestReader, type RequestHead } from './headers.js';
 import { HeaderDecoder } from './hpack.js';
-import { httpExchange } from './http-stream.js';
+import { Http2Request, Http2Response } from './http-stream.js';
 import { ServerCall, type CallOrigin, type Services } from './server-call.js';
 import { Stream, type CallStatus } from './stream.js';
 import type { Reservation } from '#core/memory/client-memory.js';
@@ -56,7 +56,7 @@ export interface ServerEvents extends ServerContext {
   /** May change the metadata of a call before its handler sees it. */
   sanitizeMetadata(metadata: Metadata): void;
   /** Takes a request that is not gRPC. Without this handler, such a request gets the status 415. */
-  readonly http?: ((exchange: HttpExchange) => void) | undefined;
+  readonly http?: HttpHandler | undefined;
   /** Reports that `sendAway` has asked the client to use another server. */
   readonly sentAway?: () => void;
 }
@@ -317,7 +317,8 @@ export class ServerConnection extends Connection implements CallOrigin {
       new ServerCall(this, stream, head).start();
     } else {
       const abort = (): void => this.reset(id, ErrorCode.internal, null);
-      http(httpExchange(this, stream, head.httpFields, abort));
+      const request = new Http2Request(this.socket, stream, head.httpFields, isLast);
+      http(request, new Http2Response(this, stream, request, abort));
     }
     if (isLast) this.deliver(stream, NO_BYTES, 0, 0, true);
   }

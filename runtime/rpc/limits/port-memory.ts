@@ -60,17 +60,17 @@ export function mustEndStalledReaders(memory: ClientMemory): boolean {
 }
 
 /**
- * Counts bytes that wait for a reader of HTTP/1.1, until the returned function is called.
- * Closes the socket if memory is short.
+ * Counts bytes that wait for a reader of HTTP, until the returned function is called. Calls `drop` if memory is short.
  */
 export function countUnsent(
   { memory, stallTimeoutMs }: PortMemory,
   socket: Socket,
   bytes: number,
+  drop: () => void,
 ): () => void {
-  const reservation = reserveFor(memory, peerOf(socket), 'responses', () => socket.destroy());
+  const reservation = reserveFor(memory, peerOf(socket), 'responses', drop);
   const timer = setInterval(() => {
-    if (mustEndStalledReaders(memory)) socket.destroy();
+    if (mustEndStalledReaders(memory)) drop();
   }, stallTimeoutMs).unref();
   reservation.resize(bytes);
   return () => {

@@ -20,7 +20,7 @@ import type { FloodLimits } from '../limits/http2-limits.js';
 import type { PortOptions } from './port-options.js';
 import type { RejectionListener } from './rejection-log.js';
 import { admitHandler, guardHandler, type Handler } from './call-boundary.js';
-import { HttpBridge } from './http-bridge.js';
+import type { HttpHandler } from './http-exchange.js';
 import { requestErrors } from '../request-errors.js';
 import { countConnection } from '../limits/port-memory.js';
 import { startPolling } from '../../lifecycle/polling.js';
@@ -49,8 +49,10 @@ export interface GrpcServerOptions {
   readonly clusterIdentity?: TlsIdentity | null;
   /** Whether nodes and proxies may forward calls to this port in the name of a client. The default is false. */
   readonly acceptsForwarded?: boolean;
-  /** Serves HTTP/1.1 connections, and HTTP/2 requests that are not gRPC. Without this handler, both are rejected. */
+  /** Serves HTTP/1.1 connections. Without this handler, they are rejected. */
   readonly http1?: (socket: Socket) => void;
+  /** Serves HTTP/2 requests that are not gRPC, and must not throw. Without this handler, they are rejected. */
+  readonly http2?: HttpHandler;
   /** Reports rejected and closed connections. */
   readonly connectionRejected?: RejectionListener;
 }
@@ -76,7 +78,7 @@ export class GrpcServer {
   readonly #acceptsForwarded: boolean;
   readonly #methods = new Map<string, Method>();
   readonly #gate: ConnectionGate;
-  readonly #bridge: HttpBridge | null;
+  readonly #http2: HttpHandler | undefined;
   readonly #connectionRejected: RejectionListener;
   readonly #reconnectDelay = new ReconnectDelay();
   readonly #stopMemoryTicks: () => void;
@@ -103,7 +105,7 @@ export class GrpcServer {
     this.#limits = { ...limits, ...http2Limits };
     this.#services = { methods: this.#methods, responseBytesMax, explain, requests };
     this.#acceptsForwarded = acceptsForwarded;
-    this.#bridge = http1 === undefined ? null : new HttpBridge(http1, limits);
+    this.#http2 = options.http2;
     this.#connectionRejected = connectionRejected;
     this.#stopMemoryTicks = startPolling(MEMORY_TICK_MS, () => memory.tick());
     const events: ConnectionGateEvents = {
@@ -135,12 +137,11 @@ export class GrpcServer {
     socket.read(PREFACE.length);
     const { remoteAddress = 'unknown' } = socket;
     const names = callerNames(socket);
-    const bridge = this.#bridge;
     const connection = new ServerConnection(socket, this.#limits, this.#services, {
       memory: this.requestLimits.memory,
       reportAbuse: (reason) => this.#connectionRejected(remoteAddress, reason),
       sanitizeMetadata: (metadata) => sanitizeMetadata(metadata, names, this.#acceptsForwarded),
-      http: bridge === null ? undefined : (exchange) => bridge.answer(exchange, socket),
+      http: this.#http2,
       sentAway: () => this.#reconnectDelay.add(socket),
     });
     this.#connections.set(connection, socket);

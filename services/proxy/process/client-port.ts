@@ -1,5 +1,4 @@
 /** The client port of a proxy: gRPC with its services, and the JSON gateway and plain HTTP for other clients. */
-import type { Server as HttpServer } from 'node:http';
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { requestShape } from '#core/admission/message-cost.js';
@@ -18,7 +17,7 @@ import { addHealth, addReflection, type Log, type SetServing } from '#runtime/te
 import type { TlsIdentity } from '#runtime/tls/index.js';
 import type { Endpoint } from './api/dispatch.js';
 import { answerMonitoring, type MonitoringDependencies } from './api/gateway/monitoring.js';
-import { createJsonGateway } from './api/gateway/server.js';
+import { createJsonGateway, type JsonGateway } from './api/gateway/server.js';
 import { serveGrpc } from './api/grpc/server.js';
 import { explainRefusal } from './api/grpc/transport-errors.js';
 import type { PlainHttp } from './api/http/server.js';
@@ -52,8 +51,8 @@ interface Dependencies {
 export class ProxyClientPort {
   readonly server: GrpcServer;
   readonly #dependencies: Dependencies;
-  /** The JSON gateway. The gateway is created for the first HTTP/1.1 connection. */
-  #gateway: HttpServer | null = null;
+  /** The gateway is created for the first caller that does not use gRPC. */
+  #gateway: JsonGateway | null = null;
 
   constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies;
@@ -64,6 +63,7 @@ export class ProxyClientPort {
       limits: { ...FLOOD_LIMITS, ...connectionLimits, keepsStalledReaders: true },
       identity,
       http1: (socket) => this.#serveHttp1(socket),
+      http2: (request, response) => this.#openGateway().http2(request, response),
       memory,
       requestBytesMax,
       requestBytesMin: backend === null ? undefined : ETCD_REQUEST_BYTES_MIN,
@@ -87,14 +87,14 @@ export class ProxyClientPort {
 
   /** Gives the gRPC calls in flight a moment to end. */
   async close(): Promise<void> {
-    this.#gateway?.close();
-    this.#gateway?.closeAllConnections();
+    this.#gateway?.http1.close();
+    this.#gateway?.http1.closeAllConnections();
     const ended = new Promise<void>((resolve) => this.server.tryShutdown(() => resolve()));
     await Promise.race([ended, sleep(SERVER_SHUTDOWN_TIMEOUT_MS, undefined, { ref: false })]);
     this.server.forceShutdown();
   }
 
-  #serveHttp1(socket: Socket): void {
+  #openGateway(): JsonGateway {
     const { config, api } = this.#dependencies;
     this.#gateway ??= createJsonGateway(
       api().endpoints,
@@ -103,7 +103,11 @@ export class ProxyClientPort {
       config.corsOrigins ?? [],
       api().plainHttp.serve,
     );
-    this.#gateway.emit('connection', socket);
+    return this.#gateway;
+  }
+
+  #serveHttp1(socket: Socket): void {
+    this.#openGateway().http1.emit('connection', socket);
     // The port has paused the socket to look at its first bytes.
     socket.resume();
   }

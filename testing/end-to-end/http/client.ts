@@ -1,7 +1,8 @@
 /** A client of plain HTTP for tests. Unlike `fetch`, it sends each path and header as it is given. */
 import { once } from 'node:events';
-import { request, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
+import type { IncomingHttpHeaders } from 'node:http';
 import { connect } from 'node:net';
+import { openRequest, type HttpVersion } from '#runtime/rpc/server/testing/http-client.js';
 import type { Cluster } from '#tools/cluster/index.js';
 import { afterTest, until } from '../fixture.js';
 import { pageOf } from '../processes.js';
@@ -22,36 +23,38 @@ interface Options {
   readonly body?: string | Buffer;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal;
+  readonly localAddress?: string;
 }
 
 /** `line` is the method and the path below /v1/, such as `GET kv/a`. */
 export type Http = (line: string, options?: Options) => Promise<Reply>;
 
-export function httpClient(endpoint: string, usualHeaders: Options['headers'] = {}): Http {
-  const { hostname: host, port } = new URL(`http://${endpoint}`);
-  return async (line, { body, headers: given, signal } = {}) => {
-    const [method, path] = line.split(' ');
+export function httpClient(
+  endpoint: string,
+  usualHeaders: Options['headers'] = {},
+  version: HttpVersion = 'HTTP/1.1',
+): Http {
+  return async (line, { body, headers: given, ...others } = {}) => {
+    const [method = '', path] = line.split(' ');
     const length =
       body === undefined || given?.['transfer-encoding']
         ? {}
-        : { 'content-length': Buffer.byteLength(body) };
+        : { 'content-length': String(Buffer.byteLength(body)) };
     const headers = { ...length, ...usualHeaders, ...given };
-    const sent = request({
-      host,
-      port,
-      method,
-      path: `/v1/${path}`,
-      headers,
-      signal,
-      agent: false,
-    });
-    const [response] = (await once(sent.end(body), 'response')) as [IncomingMessage];
-    // The proxy may close the connection while a refused body is still being sent.
-    sent.on('error', () => undefined);
-    const bytes = Buffer.concat((await response.toArray()) as Buffer[]);
+    const head = { method, path: `/v1/${path}`, headers, ...others };
+    const request = openRequest(version, `http://${endpoint}`, head);
+    request.sent.end(body);
+    const response = await request.response;
+    const parts: Buffer[] = [];
+    await once(
+      response.body.on('data', (part: Buffer) => parts.push(part)),
+      'end',
+    );
+    request.sent.destroy();
+    const bytes = Buffer.concat(parts);
     const { etag: tag = '', 'relevo-code': code } = response.headers;
     return {
-      status: response.statusCode ?? 0,
+      status: response.status,
       headers: response.headers,
       bytes,
       text: bytes.toString(),

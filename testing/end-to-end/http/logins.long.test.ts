@@ -1,4 +1,5 @@
 /** Plain HTTP with users: passwords, tokens, rights and the audit log. */
+import { HTTP_VERSIONS } from '#runtime/rpc/server/testing/http-client.js';
 import { postTo } from '../api/calls.js';
 import { needsEtcd, ownEtcd, proxyBefore, ROOT as ETCD_ROOT } from '../etcd-fixture.js';
 import { ownCluster, sharedCluster, until } from '../fixture.js';
@@ -7,46 +8,49 @@ import { basic, httpClient, metric, untilWatches } from './client.js';
 
 const LOGINS = /^grpc_server_started_total.*"Authenticate"/;
 
-test('a request needs a login and the right, and a refusal is audited', async () => {
-  const { endpoint, cluster } = await sharedCluster(WITH_USERS);
-  const { token } = await postTo(endpoint, 'auth/authenticate', ADA);
-  const statusesOf = async (headers: Record<string, string>): Promise<string> => {
-    const http = httpClient(endpoint, headers);
-    const lines = [
-      'PUT kv/app/a',
-      'GET kv/app/a',
-      'GET prefix/app/',
-      'POST kv/app/n?add=1',
-      'DELETE kv/app/n',
-      'GET kv/else',
-      'GET prefix/',
-    ];
-    const statuses: number[] = [];
-    for (const line of lines) statuses.push((await http(line)).status);
-    return statuses.join(' ');
-  };
-  expect(await statusesOf(basic(ADA))).toBe('204 200 200 200 204 403 403');
-  expect(await statusesOf({ authorization: `Bearer ${String(token)}` })).toBe(
-    '204 200 200 200 204 403 403',
-  );
-  expect(await statusesOf(basic(READER))).toBe('403 200 200 403 403 403 403');
-  for (const headers of [
-    {},
-    { authorization: 'Bearer wrong' },
-    { authorization: 'Basic ???' },
-    basic({ ...ADA, password: 'x'.repeat(80) }),
-  ]) {
-    expect(await httpClient(endpoint, headers)('GET kv/app/a')).toMatchObject({
-      status: 401,
-      headers: { 'www-authenticate': expect.stringMatching(/^Basic realm/) as string },
-    });
-  }
+test.each(HTTP_VERSIONS)(
+  'over %s, a request needs a login and the right, and a refusal is audited',
+  async (version) => {
+    const { endpoint, cluster } = await sharedCluster(WITH_USERS);
+    const { token } = await postTo(endpoint, 'auth/authenticate', ADA);
+    const statusesOf = async (headers: Record<string, string>): Promise<string> => {
+      const http = httpClient(endpoint, headers, version);
+      const lines = [
+        'PUT kv/app/a',
+        'GET kv/app/a',
+        'GET prefix/app/',
+        'POST kv/app/n?add=1',
+        'DELETE kv/app/n',
+        'GET kv/else',
+        'GET prefix/',
+      ];
+      const statuses: number[] = [];
+      for (const line of lines) statuses.push((await http(line)).status);
+      return statuses.join(' ');
+    };
+    expect(await statusesOf(basic(ADA))).toBe('204 200 200 200 204 403 403');
+    expect(await statusesOf({ authorization: `Bearer ${String(token)}` })).toBe(
+      '204 200 200 200 204 403 403',
+    );
+    expect(await statusesOf(basic(READER))).toBe('403 200 200 403 403 403 403');
+    for (const headers of [
+      {},
+      { authorization: 'Bearer wrong' },
+      { authorization: 'Basic ???' },
+      basic({ ...ADA, password: 'x'.repeat(80) }),
+    ]) {
+      expect(await httpClient(endpoint, headers, version)('GET kv/app/a')).toMatchObject({
+        status: 401,
+        headers: { 'www-authenticate': expect.stringMatching(/^Basic realm/) as string },
+      });
+    }
 
-  const audited = (): string =>
-    JSON.stringify(auditLogOf(cluster).filter(({ user }) => user === READER.name));
-  await until('the refusal is in the audit log', () => audited().includes('app/n'));
-  expect(audited()).toContain('127.0.0.1');
-});
+    const audited = (): string =>
+      JSON.stringify(auditLogOf(cluster).filter(({ user }) => user === READER.name));
+    await until('the refusal is in the audit log', () => audited().includes('app/n'));
+    expect(audited()).toContain('127.0.0.1');
+  },
+);
 
 test('a password is checked once, until another guess replaces it', async () => {
   const { endpoint, cluster, connect } = await sharedCluster(WITH_USERS);

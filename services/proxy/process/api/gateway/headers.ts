@@ -2,9 +2,9 @@
  * Reads the HTTP headers of a request to the JSON gateway, as etcd's gateway does: gRPC metadata, the token and the
  * timeout. This module also decides which web pages may call the API (CORS).
  */
-import type { IncomingMessage, ServerResponse } from 'node:http';
 import { tokenIn, type KnownCaller } from '#runtime/rpc/caller.js';
 import { peerOf } from '#runtime/rpc/limits/port-memory.js';
+import type { HttpRequest, HttpResponse } from '#runtime/rpc/server/http-exchange.js';
 import { callerNames } from '#runtime/tls/index.js';
 import { MS_PER_TIMEOUT_UNIT } from '#runtime/rpc/http2/headers.js';
 import { TIMER_MS_MAX } from '#runtime/timers/timers.js';
@@ -18,10 +18,7 @@ const QUOTED_TIMEOUT_LENGTH_MAX = 80;
 const QUOTED_ORIGIN_LENGTH_MAX = 200;
 
 /** Returns the values of the gRPC metadata with this name. The header may have the prefix or not. */
-export function readMetadata(
-  { headers }: Pick<IncomingMessage, 'headers'>,
-  name: string,
-): string[] {
+export function readMetadata({ headers }: Pick<HttpRequest, 'headers'>, name: string): string[] {
   const prefixed = headers[METADATA_PREFIX + name];
   const bare = headers[name];
   // Most requests have neither, and `flat` is slow.
@@ -29,14 +26,14 @@ export function readMetadata(
 }
 
 /** Returns the value of the header with the token, or an empty string if there is no such header. */
-function readAuthorization(request: Pick<IncomingMessage, 'headers'>): string {
+function readAuthorization(request: Pick<HttpRequest, 'headers'>): string {
   const token =
     request.headers[`${METADATA_PREFIX}token`] ?? readMetadata(request, 'authorization')[0];
   return String(token ?? '');
 }
 
 /** Returns who sends the request. `origins` is the setting CORS. */
-export function identifyCaller(request: IncomingMessage, origins: readonly string[]): KnownCaller {
+export function identifyCaller(request: HttpRequest, origins: readonly string[]): KnownCaller {
   const { socket } = request;
   const authorization = readAuthorization(request);
   const name = callerNames(socket)?.name;
@@ -54,7 +51,7 @@ export function identifyCaller(request: IncomingMessage, origins: readonly strin
  * Returns the deadline as a Unix time in milliseconds, or Infinity if the timeout is absent, zero or too long for a
  * timer. Throws a RelevoError for a malformed header. Source: "gRPC over HTTP2", Timeout.
  */
-export function readDeadline({ headers }: Pick<IncomingMessage, 'headers'>): number {
+export function readDeadline({ headers }: Pick<HttpRequest, 'headers'>): number {
   const text = String(headers['grpc-timeout'] ?? '');
   if (text === '') return Infinity;
   const [, count, unit = ''] = /^(\d{1,18})([HMSmun])$/.exec(text) ?? [];
@@ -71,7 +68,7 @@ export function readDeadline({ headers }: Pick<IncomingMessage, 'headers'>): num
  * somebody opens in this network could write keys. `origins` is the setting CORS.
  */
 export function checkOrigin(
-  { headers: { origin } }: IncomingMessage,
+  { headers: { origin } }: HttpRequest,
   origins: readonly string[],
 ): string | null {
   if (origin === undefined || origins.includes('*') || origins.includes(origin)) return null;
@@ -84,7 +81,7 @@ export function checkOrigin(
  * page's origin must be listed by name, and the wildcard `*` is not enough.
  */
 export function usesBrowserLogin(
-  { headers: { origin } }: IncomingMessage,
+  { headers: { origin } }: HttpRequest,
   origins: readonly string[],
 ): boolean {
   return origin === undefined || origins.includes(origin);
@@ -92,8 +89,8 @@ export function usesBrowserLogin(
 
 /** Lets the pages of an allowed origin read the response. */
 export function addCorsHeaders(
-  { headers: { origin = '' } }: IncomingMessage,
-  response: ServerResponse,
+  { headers: { origin = '' } }: HttpRequest,
+  response: HttpResponse,
   origins: readonly string[],
 ): void {
   const allowed = origins.includes('*') ? '*' : origin;

@@ -3,8 +3,8 @@
  * probes and scrapers that were set up for etcd work with the proxy. Both the client port and the HTTP port serve these
  * paths.
  */
-import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '#core/api/version.js';
+import type { HttpRequest, HttpResponse } from '#runtime/rpc/server/http-exchange.js';
 import { failResponse, send, type Metrics } from '#runtime/telemetry/index.js';
 import {
   findChecks,
@@ -44,8 +44,8 @@ const runningProbes = new WeakMap<MonitoringDependencies, Map<Consistency, Promi
 
 /** Answers the request and returns true, or returns false if its path is not a monitoring path. */
 export function answerMonitoring(
-  request: IncomingMessage,
-  response: ServerResponse,
+  request: HttpRequest,
+  response: HttpResponse,
   dependencies: MonitoringDependencies,
 ): boolean {
   const [path = '', query = ''] = (request.url ?? '').split('?', 2);

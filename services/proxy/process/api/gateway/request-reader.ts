@@ -1,6 +1,5 @@
 /** Reads the body of an HTTP request within the server's limits of size and memory, as JSON or as plain bytes. */
 import type { EventEmitter } from 'node:events';
-import type { IncomingMessage } from 'node:http';
 import type { Readable } from 'node:stream';
 import { TooComplex } from '#core/admission/message-cost.js';
 import { ERRORS } from '#core/api/errors.js';
@@ -9,6 +8,7 @@ import { CODE_TRAILER, OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
 import type { CallStatus } from '#runtime/rpc/http2/stream.js';
 import { CallMemory, type RequestLimits } from '#runtime/rpc/limits/call-memory.js';
 import { peerOf } from '#runtime/rpc/limits/port-memory.js';
+import type { HttpRequest } from '#runtime/rpc/server/http-exchange.js';
 import { asBuffer } from '#runtime/rpc/transport/encoded-message.js';
 import { encodeJson, InvalidJson } from './json-requests.js';
 import { ObjectSplitter } from './object-splitter.js';
@@ -26,7 +26,7 @@ const BYTES_AS_TEXT = 'latin1';
 
 /** The input and the limits of one call. */
 export interface RequestSource {
-  readonly request: IncomingMessage;
+  readonly request: HttpRequest;
   readonly body: Readable;
   /** The HTTP response or the WebSocket. Only its `close` event is used, which ends the call. */
   readonly response: EventEmitter;

@@ -2,10 +2,11 @@
  * Writes the HTTP responses of the JSON gateway, with the statuses and the error format of etcd's gateway. The gateway
  * writes only as fast as the client reads, and drops a stalled client when the proxy is short of memory.
  */
-import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import type { OutgoingHttpHeaders } from 'node:http';
 import { status } from '@grpc/grpc-js';
 import { ERRORS, type ErrorCode } from '#core/api/errors.js';
 import { CODE_TRAILER, OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
+import type { HttpResponse } from '#runtime/rpc/server/http-exchange.js';
 import type { ApiFailure } from '../errors.js';
 import { CALL_BYTES, countUnsent, type PortMemory } from '#runtime/rpc/limits/port-memory.js';
 
@@ -49,11 +50,11 @@ export type Output = Omit<GatewayResponse, 'sendBody'>;
 
 /** Writes one HTTP response. Writes after its end are ignored. */
 export class GatewayResponse {
-  readonly #response: ServerResponse;
+  readonly #response: HttpResponse;
   readonly #port: PortMemory;
   #isEnded = false;
 
-  constructor(response: ServerResponse, port: PortMemory) {
+  constructor(response: HttpResponse, port: PortMemory) {
     this.#response = response;
     this.#port = port;
   }
@@ -117,7 +118,7 @@ export class GatewayResponse {
     const size = (countedBytes + Buffer.byteLength(end)).toString(16);
 
     if (!response.headersSent) response.writeHead(200, JSON_HEADERS);
-    // Node would make a chunk of each write. HTTP/1.0 has no chunks.
+    // Node would make a chunk of each write. HTTP/1.0 and HTTP/2 have no chunks.
     const { chunkedEncoding } = response;
     const [head, tail] = chunkedEncoding ? [`${size}\r\n`, '\r\n'] : ['', ''];
     response.chunkedEncoding = false;
@@ -149,10 +150,11 @@ export class GatewayResponse {
     const response = this.#response;
     const { req: request } = response;
     this.#write(typeof body === 'string' ? Buffer.from(body) : body, () => {
-      response.end(() => {
+      response.once('close', () => {
         if (request.complete) return;
-        setTimeout(() => request.complete || request.socket.destroy(), CLOSE_DELAY_MS).unref();
+        setTimeout(() => request.complete || request.destroy(), CLOSE_DELAY_MS).unref();
       });
+      response.end();
     });
     this.#isEnded = true;
   }
@@ -174,7 +176,9 @@ export class GatewayResponse {
 
   #afterDrain(heldBytes: number, resume: () => void): void {
     const response = this.#response;
-    const release = countUnsent(this.#port, response.req.socket, heldBytes);
+    const release = countUnsent(this.#port, response.req.socket, heldBytes, () =>
+      response.destroy(),
+    );
     response.once('close', release).once('drain', () => {
       release();
       response.off('close', release);

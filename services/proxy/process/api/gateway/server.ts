@@ -1,48 +1,58 @@
 /**
- * etcd's JSON gateway: the same methods over HTTP/1.1 on the same port, for clients without gRPC, such as Patroni. The
+ * etcd's JSON gateway: the same methods over HTTP on the same port, for clients without gRPC, such as Patroni. The
  * messages are those of proto/etcd as JSON: bytes in base64, 64-bit numbers as text, names as in the .proto files.
  */
-import {
-  createServer,
-  type IncomingMessage,
-  type RequestListener,
-  type Server,
-  type ServerResponse,
-} from 'node:http';
+import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { WebSocketServer } from 'ws';
 import type { GrpcServer } from '#runtime/rpc/server/grpc-server.js';
+import {
+  askForBody,
+  type HttpHandler,
+  type HttpRequest,
+  type HttpResponse,
+} from '#runtime/rpc/server/http-exchange.js';
 import { answerAfterHalfClose, cancelAtHalfClose } from '#runtime/telemetry/half-close.js';
-import { guardedHttp, HTTP_OPTIONS, send } from '#runtime/telemetry/index.js';
+import { guardedHttp, HTTP_OPTIONS, runGuarded, send } from '#runtime/telemetry/index.js';
+import { endsByItself } from '#services/proxy/shutdown.js';
 import type { Endpoint } from '../dispatch.js';
-import { answerParseError } from '../http/parse-errors.js';
+import { answerParseError, refuseForbiddenBytes } from '../http/parse-errors.js';
 import { answerCall } from './calls.js';
 import { addCorsHeaders, checkOrigin } from './headers.js';
 import { createRefusal, GatewayResponse } from './responses.js';
 import { answerWebSocket, restrictUpgrades } from './websocket.js';
 
+/** The same routes for both versions of HTTP. They share the limits of the client port. */
+export interface JsonGateway {
+  /** This server does not listen: the client port passes connections to it with `emit('connection', socket)`. */
+  readonly http1: Server;
+  readonly http2: HttpHandler;
+}
+
+const LOG_LABEL = 'the JSON gateway';
+
 /**
- * Creates the HTTP server. The server does not listen: the client port passes connections to the server with
- * `emit('connection', socket)`, and both share the port's limits. `handleOtherPath` answers the paths outside /v3/, and
- * returns false for unknown paths. `origins` lists the web pages that may call the API. `servePlain` answers
- * the paths below /v1/ (../http/).
+ * `handleOtherPath` answers the paths outside /v3/, and returns false for unknown paths. `origins` lists the web pages
+ * that may call the API. `servePlain` answers the paths below /v1/ (../http/).
  */
 export function createJsonGateway(
   endpoints: readonly Endpoint[],
   { requestLimits: limits, messageBytesMax }: Pick<GrpcServer, 'requestLimits' | 'messageBytesMax'>,
-  handleOtherPath: (request: IncomingMessage, response: ServerResponse) => boolean,
+  handleOtherPath: (request: HttpRequest, response: HttpResponse) => boolean,
   origins: readonly string[] = [],
-  servePlain?: RequestListener,
-): Server {
+  servePlain?: HttpHandler,
+): JsonGateway {
   const byPath = new Map<string, Endpoint>(
     endpoints.flatMap((each) => (each.method.http ?? []).map((path) => [`/v3/${path}`, each])),
   );
   const sharedSettings = { limits, bodyBytesMax: messageBytesMax, origins };
-  const handleRequest = (request: IncomingMessage, response: ServerResponse): void => {
+  const handleRequest = (request: HttpRequest, response: HttpResponse): void => {
     if (servePlain !== undefined && isPlain(request)) {
       servePlain(request, response);
       return;
     }
+    // Plain HTTP asks for a body only after it has checked the head.
+    askForBody(response);
     const path = normalizePath(request);
     const endpoint = byPath.get(path);
     const output = new GatewayResponse(response, limits);
@@ -58,7 +68,7 @@ export function createJsonGateway(
     else if (request.method !== 'POST')
       output.refuse(createRefusal('unimplemented', 'Method Not Allowed', 501));
     else {
-      cancelAtHalfClose(response);
+      if (!endsByItself(endpoint.method.name)) cancelAtHalfClose(response);
       answerCall({ ...sharedSettings, endpoint, request, body: request, response, output });
     }
   };
@@ -67,14 +77,10 @@ export function createJsonGateway(
     byPath.has(normalizePath(request)) &&
     checkOrigin(request, origins) === null;
   const options = { ...HTTP_OPTIONS, IncomingMessage: restrictUpgrades(isWebSocket) };
-  const listener = guardedHttp('the JSON gateway', handleRequest, limits.memory);
+  const listener = guardedHttp(LOG_LABEL, handleRequest, limits.memory);
   const server = createServer(options, listener);
   server.on('connection', keepPauses).on('clientError', answerParseError);
-  server.on('checkContinue', (request, response) => {
-    // Plain HTTP asks for a body only after it has checked the head.
-    if (!isPlain(request)) response.writeContinue();
-    listener(request, response);
-  });
+  server.on('checkContinue', listener);
   answerAfterHalfClose(server);
   const webSockets = new WebSocketServer({
     noServer: true,
@@ -92,7 +98,13 @@ export function createJsonGateway(
   server.once('close', () => webSockets.clients.forEach((each) => each.terminate()));
   // Node.js tracks a server's connections only after this event, and this server never listens by itself.
   server.emit('listening');
-  return server;
+  const http2: HttpHandler = (request, response) =>
+    runGuarded(
+      LOG_LABEL,
+      response,
+      () => refuseForbiddenBytes(response) || handleRequest(request, response),
+    );
+  return { http1: server, http2 };
 }
 
 /**
@@ -108,9 +120,9 @@ function keepPauses(socket: Socket): void {
   });
 }
 
-const isPlain = ({ url = '' }: IncomingMessage): boolean => url.startsWith('/v1/');
+const isPlain = ({ url = '' }: HttpRequest): boolean => url.startsWith('/v1/');
 
 /** Returns the path without its query. The prefix /v3beta, which clients of etcd 3.3 use, becomes /v3. */
-function normalizePath({ url = '' }: IncomingMessage): string {
+function normalizePath({ url = '' }: HttpRequest): string {
   return (url.split('?', 1)[0] ?? '').replace(/^\/v3beta\//, '/v3/');
 }

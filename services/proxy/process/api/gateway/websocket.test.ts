@@ -36,7 +36,9 @@ const ENDPOINTS: Endpoint[] = [
 const memory = new ClientMemory(80_000);
 const requestLimits = { memory, stallTimeoutMs: 30_000, shapeOf: () => undefined };
 const limits = { requestLimits, messageBytesMax: 100_000 };
-const gateway = createJsonGateway(asAdmitted(ENDPOINTS), limits, () => false, ['http://allowed']);
+const { http1: gateway } = createJsonGateway(asAdmitted(ENDPOINTS), limits, () => false, [
+  'http://allowed',
+]);
 const server = createServer((socket) => gateway.emit('connection', socket));
 let url = '';
 

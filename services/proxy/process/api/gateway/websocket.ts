@@ -18,7 +18,9 @@ const CHUNK_OVERHEAD_BYTES = 256;
 /** The header of a client's ping or pong, with its mask (RFC 6455, 5.2). */
 const CONTROL_HEADER_BYTES = 6;
 
-type Handshake = Omit<Exchange, 'body' | 'response' | 'output'>;
+type Handshake = Omit<Exchange, 'body' | 'response' | 'output'> & {
+  readonly request: IncomingMessage;
+};
 
 /**
  * Returns a request class for `createServer` in which only the requests that pass `isWanted` are upgrades. Node.js
@@ -111,7 +113,9 @@ function readBearerToken({ headers }: IncomingMessage): string | undefined {
 function createOutput(socket: WebSocket, { limits, request }: Handshake): Output {
   // `fin` marks the last frame of a message. A client that does not read is dropped if memory is scarce.
   const write = (text: string, done: () => void, fin = true): void => {
-    const release = countUnsent(limits, request.socket, Buffer.byteLength(text));
+    const release = countUnsent(limits, request.socket, Buffer.byteLength(text), () =>
+      socket.terminate(),
+    );
     socket.send(text, { fin }, (error) => {
       release();
       if (!error) done();

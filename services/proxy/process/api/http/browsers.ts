@@ -10,9 +10,10 @@
  *   whether it has succeeded. So each is refused. If the user has typed the address, the browser then loads it again.
  * - `INERT_HEADERS` make an answer useless to a page whose request has passed all the same.
  */
-import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
+import type { OutgoingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
 import { listAdvertised, type ProxyConfig } from '#runtime/config/index.js';
+import type { HttpRequest } from '#runtime/rpc/server/http-exchange.js';
 import { hostOf } from '#runtime/text/addresses.js';
 import { callerNames } from '#runtime/tls/index.js';
 import { checkOrigin } from '../gateway/headers.js';
@@ -42,7 +43,7 @@ const EXPOSED_HEADERS = 'etag, link, relevo-code, relevo-deadline, relevo-outcom
 /** The first is the standard. Older browsers mark a prefetch, a prerender or a preview with the others. */
 const PURPOSE_HEADERS = ['sec-purpose', 'purpose', 'x-purpose', 'x-moz'];
 
-const isSpeculative = ({ headers }: IncomingMessage): boolean =>
+const isSpeculative = ({ headers }: HttpRequest): boolean =>
   PURPOSE_HEADERS.some((name) => /^pre(fetch|render|view)/.test(String(headers[name] ?? '')));
 
 const normalize = (name: string): string => name.toLowerCase().replace(/\.$/, '');
@@ -67,7 +68,7 @@ export class BrowserGuard {
   }
 
   /** Returns why the request is refused, or null. */
-  check(request: IncomingMessage): string | null {
+  check(request: HttpRequest): string | null {
     if (isSpeculative(request))
       return 'a browser may not load keys in advance; if you have typed this address, reload it';
     return (
@@ -76,7 +77,7 @@ export class BrowserGuard {
   }
 
   /** Returns the headers that each answer to this request has. */
-  headersFor({ headers: { origin }, method }: IncomingMessage): OutgoingHttpHeaders {
+  headersFor({ headers: { origin }, method }: HttpRequest): OutgoingHttpHeaders {
     if (origin === undefined) return INERT_HEADERS;
     const allowed = this.origins.includes('*') ? '*' : origin;
     if (!this.origins.includes(allowed)) return INERT_HEADERS;
@@ -88,7 +89,7 @@ export class BrowserGuard {
     };
   }
 
-  #checkHost({ headers: { host = '' }, socket }: IncomingMessage): string | null {
+  #checkHost({ headers: { host = '' }, socket }: HttpRequest): string | null {
     const hasTls = callerNames(socket) !== undefined;
     if (host === this.#allowedHost || hasTls) return null;
     const name = hostOf(host);
@@ -99,7 +100,7 @@ export class BrowserGuard {
     return null;
   }
 
-  #checkSite({ headers }: IncomingMessage): string | null {
+  #checkSite({ headers }: HttpRequest): string | null {
     const { origin, host = '', 'sec-fetch-site': site, 'user-agent': agent = '' } = headers;
     // With `none`, the user has typed the address. Each browser names Gecko, but PowerShell only Mozilla.
     const mayBePage = site === undefined ? agent.includes('Gecko') : site !== 'none';

@@ -1,6 +1,6 @@
 /** Checks the head of a request, and finds its route. Nothing here waits, so a mistake is refused before its body. */
-import type { IncomingMessage } from 'node:http';
 import { performance } from 'node:perf_hooks';
+import { mayHaveBody, type HttpRequest } from '#runtime/rpc/server/http-exchange.js';
 import { BadRequest, refusal, type Answer } from './answers.js';
 import { readConditions } from './conditions.js';
 import { parsePath, parseQuery, quote } from './parameters.js';
@@ -11,7 +11,7 @@ export interface Routed extends Input {
 }
 
 /** Returns an answer if the request needs no route, or has none. Throws a `BadRequest`. */
-export function routeRequest({ url = '', method = '', headers }: IncomingMessage): Routed | Answer {
+export function routeRequest({ url = '', method = '', headers }: HttpRequest): Routed | Answer {
   const queryAt = url.includes('?') ? url.indexOf('?') : url.length;
   const path = url.slice(0, queryAt);
   const resource = RESOURCES.find((each) => isPathOf(each, path));
@@ -52,7 +52,8 @@ function answerOtherMethod({ path, routes }: Resource, method: string): Answer {
  * Returns whether a body follows. A PUT may have up to `valueBytesMax` bytes, and other requests none. Throws a
  * `BadRequest` if the head shows that the body is not a whole value that fits.
  */
-export function checkBody({ method, headers }: IncomingMessage, valueBytesMax: number): boolean {
+export function checkBody(request: HttpRequest, valueBytesMax: number): boolean {
+  const { method, headers } = request;
   const bytes = Number(headers['content-length'] ?? 0);
   if (bytes > (method === 'PUT' ? valueBytesMax : 0)) throw bodyTooLarge(method, valueBytesMax);
   // RFC 9110, 14.5 and 15.5.16.
@@ -65,7 +66,7 @@ export function checkBody({ method, headers }: IncomingMessage, valueBytesMax: n
   const coding = headers['transfer-encoding'];
   if (coding !== undefined && coding.toLowerCase() !== 'chunked')
     throw new BadRequest(`Transfer-Encoding is ${quote(coding)}; use only chunked`);
-  return bytes > 0 || coding !== undefined;
+  return mayHaveBody(request);
 }
 
 export function bodyTooLarge(method: string | undefined, valueBytesMax: number): BadRequest {

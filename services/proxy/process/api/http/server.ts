@@ -2,13 +2,17 @@
  * Plain HTTP: keys, counters and times to live for any language, below /v1/ on the client port (docs/http.md). A
  * request passes these steps: the guard against web pages, the checks of its head, the login, its body, and its route.
  */
-import type { IncomingMessage, ServerResponse } from 'node:http';
 import { METHODS } from '#core/api/methods.js';
 import { NO_BYTES } from '#core/envelope/frames.js';
 import { RelevoError } from '#library/index.js';
 import type { ProxyConfig } from '#runtime/config/index.js';
 import type { RequestLimits } from '#runtime/rpc/limits/call-memory.js';
 import { peerOf, reserveFor } from '#runtime/rpc/limits/port-memory.js';
+import {
+  askForBody,
+  type HttpRequest,
+  type HttpResponse,
+} from '#runtime/rpc/server/http-exchange.js';
 import { cancelAtHalfClose } from '#runtime/telemetry/half-close.js';
 import { failResponse } from '#runtime/telemetry/index.js';
 import type { Endpoint } from '../dispatch.js';
@@ -63,7 +67,7 @@ export class PlainHttp {
     this.#logins = new Logins(this.#services.send);
   }
 
-  readonly serve = (request: IncomingMessage, response: ServerResponse): void => {
+  readonly serve = (request: HttpRequest, response: HttpResponse): void => {
     this.#answer(request, response)
       .then(
         (answer) => this.#send(response, answer),
@@ -78,7 +82,7 @@ export class PlainHttp {
     this.#services.polls.stop();
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse): Promise<Answer> {
+  async #answer(request: HttpRequest, response: HttpResponse): Promise<Answer> {
     const denial = this.#browsers.check(request);
     if (denial !== null) return refusal(403, 'permission-denied', denial);
     const routed = routeRequest(request);
@@ -92,8 +96,8 @@ export class PlainHttp {
     const caller = password === null ? identified : { ...identified, token: undefined };
     const call = new OpenCall(caller, Infinity, readMetadata(request, REQUEST_ID));
     response.on('close', () => call.end());
-    cancelAtHalfClose(response);
-    this.#countLongHead(request, call);
+    if (routed.endsAt > 0) cancelAtHalfClose(response);
+    this.#countLongHead(response, call);
 
     const mayBegin = holdBack(response);
     const readBody = async (): Promise<Uint8Array> => {
@@ -107,10 +111,13 @@ export class PlainHttp {
   }
 
   /** The port counts a head once. But its key, tags and password are decoded and copied, and a poll keeps them. */
-  #countLongHead({ url = '', rawHeaders, socket }: IncomingMessage, call: OpenCall): void {
+  #countLongHead(response: HttpResponse, call: OpenCall): void {
+    const { url = '', rawHeaders, socket } = response.req;
     const bytes = rawHeaders.reduce((sum, { length }) => sum + length, url.length);
     if (bytes <= SHORT_HEAD_BYTES_MAX) return;
-    const memory = reserveFor(this.#limits.memory, peerOf(socket), 'calls', () => socket.destroy());
+    const memory = reserveFor(this.#limits.memory, peerOf(socket), 'calls', () =>
+      response.destroy(),
+    );
     memory.resize(HEAD_COPIES * bytes);
     call.addEventListener('abort', () => memory.release());
   }
@@ -141,11 +148,7 @@ export class PlainHttp {
   }
 
   /** Never settles if the reader refuses the request, or if the client leaves. */
-  #readBody(
-    request: IncomingMessage,
-    response: ServerResponse,
-    call: OpenCall,
-  ): Promise<Uint8Array> {
+  #readBody(request: HttpRequest, response: HttpResponse, call: OpenCall): Promise<Uint8Array> {
     return new Promise((resolve) => {
       if (call.aborted) return;
       const bodyBytesMax = request.method === 'PUT' ? this.#valueBytesMax : 0;
@@ -160,16 +163,15 @@ export class PlainHttp {
         call.end();
       });
       reader.readBytes(resolve);
-      if (request.headers.expect !== undefined && request.httpVersion === '1.1')
-        response.writeContinue();
+      askForBody(response);
     });
   }
 
-  #fail(response: ServerResponse, error: unknown): void {
+  #fail(response: HttpResponse, error: unknown): void {
     this.#send(response, failureAnswer(error, attemptOf(response.req)));
   }
 
-  #send(response: ServerResponse, { status, headers: own, body = '' }: Answer): void {
+  #send(response: HttpResponse, { status, headers: own, body = '' }: Answer): void {
     if (response.headersSent || response.destroyed) return;
     const { req: request } = response;
     const headers = { ...this.#browsers.headersFor(request), ...own };
@@ -189,7 +191,7 @@ export class PlainHttp {
   }
 }
 
-function attemptOf(request: IncomingMessage): Attempt {
+function attemptOf(request: HttpRequest): Attempt {
   if (request.method === 'GET' || request.method === 'HEAD') return 'read';
   return readMetadata(request, REQUEST_ID).length === 0 ? 'write' : 'repeatable write';
 }

@@ -100,6 +100,9 @@ interface Topic {
  */
 type TrySend = (watch: OpenWatch, next: HistoryPosition) => boolean;
 
+/** Whether the user of a watch has lost the right to its keys. */
+export type IsRefused = (read: WatchRead) => boolean;
+
 export class WatchFeed {
   #position: HistoryPosition;
   /** The start position of the changes that are being sent. */
@@ -286,15 +289,18 @@ export class WatchFeed {
     this.#startSending(compacted);
   }
 
-  /** Queues progress notifications for topics whose last message is outdated. Returns false if the feed is busy. */
-  queueProgress(): boolean {
+  /**
+   * Queues progress notifications for topics whose last message is outdated, or whose user has lost the right, which
+   * each message checks. Returns false if the feed is busy.
+   */
+  queueProgress(isRefused: IsRefused): boolean {
     if (this.isSending || isInsideRevision(this.#position)) return false;
     this.#mergeTopics();
     this.#sendingFrom = this.#position;
     const revision = this.#position.revision - 1;
-    this.#startSending(
-      [...this.#activeTopics.values()].filter(({ sentRevision }) => sentRevision < revision),
-    );
+    const isDue = ({ sentRevision, watches: [first] }: Topic): boolean =>
+      sentRevision < revision || (first !== undefined && isRefused(first.read));
+    this.#startSending([...this.#activeTopics.values()].filter(isDue));
     return true;
   }
 

@@ -76,8 +76,9 @@ export class WatchHandler {
   }
 
   sendDue(store: Store, now: number): void {
-    const { replies, watches } = this.#dependencies;
-    for (const message of watches.next(store, now)) {
+    const { replies, rights, watches } = this.#dependencies;
+    const isRefused = (read: WatchRead): boolean => rights.check(read, store) !== null;
+    for (const message of watches.next(store, now, isRefused)) {
       try {
         this.#send(message, store);
       } catch (error) {

@@ -17,6 +17,7 @@ import {
   createMessage,
   topicName,
   WatchFeed,
+  type IsRefused,
   type OpenWatch,
   type Waiting,
   type WatchMessage,
@@ -175,12 +176,12 @@ export class Watches {
   }
 
   /** Returns the messages that are due, up to the limit for one event. */
-  next(store: Store, now: number): WatchMessage[] {
+  next(store: Store, now: number, isRefused: IsRefused = () => false): WatchMessage[] {
     if (this.#size === 0) return [];
 
     // Unblocked watches join a feed before it moves on. The catch-up feed then reads towards the live feed's position.
     this.#retryBlocked(now);
-    this.#advanceLiveFeed(store, now);
+    this.#advanceLiveFeed(store, now, isRefused);
     this.#advanceCatchUpFeed(store);
 
     // Only the messages of the live feed decide whether it gathers the next changes.
@@ -263,9 +264,9 @@ export class Watches {
     return messages;
   }
 
-  #advanceLiveFeed(store: Store, now: number): void {
+  #advanceLiveFeed(store: Store, now: number, isRefused: IsRefused): void {
     // This comes before the next changes are read. A busy node would otherwise always have changes to send first.
-    if (now >= this.#progressAt && this.#liveFeed.queueProgress()) {
+    if (now >= this.#progressAt && this.#liveFeed.queueProgress(isRefused)) {
       this.#progressAt = now + PROGRESS_EVERY_MS;
     }
     const mayGather =

@@ -200,6 +200,7 @@ export class RunningProxy {
       endpoints: this.#endpoints,
       cluster: this.#services.cluster,
       limits: this.#clientPort.server.requestLimits,
+      admission: this.#clientPort.server.admission,
     });
     this.#envelopeStreams = new EnvelopeStreams(this.#clientPort.server, {
       welcome: () => this.#welcome(),

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import type { IncomingHttpHeaders } from 'node:http';
 import { connect } from 'node:net';
+import { CALL_BYTES } from '#runtime/rpc/limits/port-memory.js';
 import { openRequest, type HttpVersion } from '#runtime/rpc/server/testing/http-client.js';
 import type { Cluster } from '#tools/cluster/index.js';
 import { afterTest, until } from '../fixture.js';
@@ -92,8 +93,17 @@ export async function metric({ proxies: [proxy] }: Cluster, line: RegExp): Promi
   );
 }
 
-export function untilWatches(cluster: Cluster, count: number): Promise<void> {
+export const WATCHES = /^etcd_debugging_mvcc_watcher_total/;
+
+/** Resolves when so many requests are open at the proxy, by their memory. Each must have a short head. */
+export function untilRequests(cluster: Cluster, count: number, timeoutMs?: number): Promise<void> {
+  // The request for the metrics counts too.
   const isReached = async (): Promise<boolean> =>
-    (await metric(cluster, /^etcd_debugging_mvcc_watcher_total/)) === count;
+    (await metric(cluster, /^relevo_client_memory_bytes.*"calls"/)) >= (count + 1) * CALL_BYTES;
+  return until(`the proxy has ${count} requests`, isReached, timeoutMs);
+}
+
+export function untilWatches(cluster: Cluster, count: number): Promise<void> {
+  const isReached = async (): Promise<boolean> => (await metric(cluster, WATCHES)) === count;
   return until(`the proxy has ${count} watches`, isReached);
 }

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { afterTest, sharedCluster, until, type Fixture } from '../fixture.js';
-import { httpClient, metric, untilWatches } from './client.js';
+import { afterTest, sharedCluster, type Fixture } from '../fixture.js';
+import { httpClient, untilRequests, untilWatches } from './client.js';
 import type { CrowdPlan, CrowdResult } from './crowd.js';
 
 const CROWD = fileURLToPath(
@@ -50,16 +50,11 @@ async function whileRenewing(work: (fixture: Fixture) => Promise<void>): Promise
   await untilWatches(cluster, 0);
 }
 
-const countCalls = ({ cluster }: Fixture, method: string): Promise<number> =>
-  metric(cluster, new RegExp(`^grpc_server_handled_total.*"${method}"`));
-
-/** Resolves when all polls wait. */
+/** Resolves when the polls wait. The last few may still be on their way. */
 async function startPolls(fixture: Fixture, path: string, tag: string, watches: number) {
-  const before = await countCalls(fixture, 'Range');
   const lines = [`GET ${path}?wait=5m`];
   const crowd = startCrowd({ endpoint: fixture.endpoint, connections: POLLS, lines, tag });
-  const allWait = async () => (await countCalls(fixture, 'Range')) === before + POLLS;
-  await until('all polls wait', allWait, CROWD_MS_MAX);
+  await untilRequests(fixture.cluster, POLLS, CROWD_MS_MAX);
   await untilWatches(fixture.cluster, watches);
   return crowd;
 }

@@ -7,6 +7,7 @@ import { ADA, auditLogOf, READER, ROOT, WITH_USERS } from '../security/clusters.
 import { basic, httpClient, metric, untilWatches } from './client.js';
 
 const LOGINS = /^grpc_server_started_total.*"Authenticate"/;
+const LOGINS_DONE = /^grpc_server_handled_total.*"Authenticate"/;
 
 test.each(HTTP_VERSIONS)(
   'over %s, a request needs a login and the right, and a refusal is audited',
@@ -131,6 +132,7 @@ test('a long poll shares no answer with another user, and ends with its right', 
   const user = { name: 'poller', password: 'password' };
   await auth.addUser(user.name, user.password);
   await auth.grantRole(user.name, READER.name);
+  await untilWatches(cluster, 0);
   const polls = [];
   for (const each of [ADA, user]) {
     polls.push(
@@ -143,6 +145,43 @@ test('a long poll shares no answer with another user, and ends with its right', 
   await auth.revokeRole(user.name, READER.name);
   await httpClient(endpoint, basic(ADA))('PUT kv/app/polled', { body: 'secret' });
   expect((await Promise.all(polls)).map(({ status }) => status)).toEqual([200, 403]);
+});
+
+test('polls share by their password, and one whose password or right has ended gets nothing', async () => {
+  const { endpoint, cluster, connect } = await sharedCluster(WITH_USERS);
+  const { auth } = await connect(undefined, { user: ROOT });
+  await auth.addUser('sharer', 'old');
+  await auth.grantRole('sharer', READER.name);
+  await untilWatches(cluster, 0);
+  const poll = async (password: string, host: number, tag = '"0"') =>
+    httpClient(endpoint, basic({ name: 'sharer', password }))('GET kv/app/shared?wait=1m', {
+      headers: { 'if-none-match': tag },
+      localAddress: `127.0.0.${host}`,
+    });
+
+  const logins = await metric(cluster, LOGINS);
+  const old = [poll('old', 2), poll('old', 3)];
+  await until(
+    'both have logged in',
+    async () => (await metric(cluster, LOGINS_DONE)) === logins + 2,
+  );
+  await untilWatches(cluster, 1);
+  await auth.setPassword('sharer', 'new');
+  const renewed = [poll('new', 4), poll('new', 5)];
+  const { tag } = await httpClient(endpoint, basic(ADA))('PUT kv/app/shared', { body: 'secret' });
+  expect(await Promise.all([...old, ...renewed])).toMatchObject([
+    { status: 401 },
+    { status: 401 },
+    { text: 'secret' },
+    { text: 'secret' },
+  ]);
+
+  // No key changes from here on.
+  await untilWatches(cluster, 0);
+  const waiting = [poll('new', 4, tag), poll('new', 5, tag)];
+  await untilWatches(cluster, 1);
+  await auth.revokeRole('sharer', READER.name);
+  expect(await Promise.all(waiting)).toMatchObject([{ status: 403 }, { status: 403 }]);
 });
 
 needsEtcd('in front of etcd', () => {

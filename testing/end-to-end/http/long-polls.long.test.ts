@@ -1,8 +1,17 @@
 /** Long polls of plain HTTP, and what its clients see of failures. */
 import { connect, constants } from 'node:http2';
+import { HTTP_VERSIONS } from '#runtime/rpc/server/testing/http-client.js';
 import { wipe } from '../processes.js';
 import { afterTest, followersOf, leaderOf, ownCluster, sharedCluster, until } from '../fixture.js';
-import { httpClient, metric, untilWatches, type Http } from './client.js';
+import {
+  httpClient,
+  metric,
+  rawConnection,
+  untilRequests,
+  untilWatches,
+  WATCHES,
+  type Http,
+} from './client.js';
 
 const OPTIONS = { environment: { QUEUE_TIMEOUT: '3s' } };
 
@@ -57,38 +66,55 @@ test('without a change of its own keys, a poll ends with 304 after its time', as
   expect(performance.now() - startedAt).toBeGreaterThanOrEqual(300);
 });
 
-test('equal polls share a watch, which ends when the last caller leaves', async () => {
-  const { http, key, cluster } = await start();
-  const { tag } = await http(`PUT ${key}`, { body: Buffer.alloc(100_000) });
-  const countReads = () => metric(cluster, /^grpc_server_handled_total.*"Range"/);
-  const open = async (signals: AbortSignal[]) => {
+test.each(HTTP_VERSIONS)(
+  'over %s, equal polls of many addresses share one read and one watch',
+  async (version) => {
+    const { key, all, cluster, endpoint } = await start();
+    const http = httpClient(endpoint, {}, version);
+    const value = 'x'.repeat(200_000);
+    await http(`PUT ${key}`, { body: value });
+    const { tag } = await http(`GET ${all}`);
+    const countReads = () => metric(cluster, /^grpc_server_handled_total.*"Range"/);
     const before = await countReads();
-    const polls = signals.map((signal) =>
-      poll(http, key, tag, '1m', signal).then(
-        ({ text }) => text,
-        () => 'left',
-      ),
-    );
-    await until('all polls wait', async () => (await countReads()) === before + signals.length);
+
+    const first = poll(http, all, tag);
     await untilWatches(cluster, 1);
-    return polls;
-  };
+    const others = [2, 3, 4, 5].map((host) =>
+      http(`GET ${all}?wait=1m`, {
+        headers: { 'if-none-match': tag },
+        localAddress: `127.0.0.${host}`,
+      }),
+    );
+    await untilRequests(cluster, 5);
+    expect([await countReads(), await metric(cluster, WATCHES)]).toEqual([before + 1, 1]);
 
+    await http(`PUT ${key}`, { body: `${value}é` });
+    for (const { text } of await Promise.all([first, ...others]))
+      expect(Object.values(JSON.parse(text) as object)).toEqual([`${value}é`]);
+    expect(await countReads()).toBe(before + 2);
+  },
+);
+
+test('the watch ends after its last poll has left', async () => {
+  const { http, key, cluster } = await start();
   const all = new AbortController();
-  const leaving = await open([all.signal, all.signal]);
+  const leaving = [1, 2].map(() => poll(http, key, '"0"', '1m', all.signal).catch(() => 'left'));
+  await untilWatches(cluster, 1);
   all.abort();
-  await Promise.all(leaving);
+  expect(await Promise.all(leaving)).toEqual(['left', 'left']);
   await untilWatches(cluster, 0);
+});
 
-  const [first, others] = [new AbortController(), new AbortController()];
-  const [left] = await open([first.signal]);
-  const staying = await open([others.signal, others.signal]);
-  first.abort();
-  expect(await left).toBe('left');
-  const before = await countReads();
-  await http(`PUT ${key}`, { body: 'changed' });
-  expect(await Promise.all(staying)).toEqual(['changed', 'changed']);
-  expect(await countReads()).toBe(before + 1);
+test.each([
+  ['PUT KEY', 'content-length: 1\r\n\r\n1', 204],
+  ['GET KEY', '\r\n', 404],
+  ['GET KEY?wait=10m', 'if-none-match: "0"\r\n\r\n', 304],
+  ['GET KEY?wait=10m', 'if-none-match: "1"\r\n\r\n', 404],
+])('after a half-close, %s with %j gets a %d', async (line, rest, status) => {
+  const { key, endpoint } = await start();
+  const { socket, received } = rawConnection(endpoint);
+  socket.end(`${line.replace('KEY', `/v1/${key}`)} HTTP/1.1\r\nhost: a\r\n${rest}`);
+  expect(await received(/\r\n\r\n/)).toMatch(`HTTP/1.1 ${status}`);
 });
 
 test('a failover fails no request, counts each once, and keeps the polls', async () => {

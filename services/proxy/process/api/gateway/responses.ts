@@ -46,7 +46,7 @@ const CHUNK_BYTES = 64 * 1024;
 const CLOSE_DELAY_MS = 1_000;
 
 /** Where a call writes its responses: an HTTP response, or a WebSocket. */
-export type Output = Omit<GatewayResponse, 'sendBody'>;
+export type Output = Omit<GatewayResponse, 'sendBody' | 'sendInParts'>;
 
 /** Writes one HTTP response. Writes after its end are ignored. */
 export class GatewayResponse {
@@ -75,20 +75,26 @@ export class GatewayResponse {
     } else this.#end(body);
   }
 
-  /**
-   * Sends a long response to a unary call. Takes the next chunk only when the client has room, and lets other calls
-   * run in between.
-   */
-  async sendInChunks(
-    chunks: Iterable<string>,
-    headers: OutgoingHttpHeaders = JSON_HEADERS,
+  /** Sends a long response to a unary call. */
+  sendInChunks(chunks: Iterable<string>): Promise<void> {
+    return this.sendInParts(joinChunks(chunks), JSON_HEADERS);
+  }
+
+  /** Takes the next part only when the client has room, and lets other calls run in between. */
+  async sendInParts(
+    parts: Iterable<string | Uint8Array>,
+    headers: OutgoingHttpHeaders,
   ): Promise<void> {
     const response = this.#response;
     if (response.headersSent) return;
     response.writeHead(200, headers);
     try {
-      const write = (text: string, done: () => void): void => this.#write(Buffer.from(text), done);
-      this.#end(await writeChunks(chunks, write));
+      for (const part of parts) {
+        const bytes = typeof part === 'string' ? Buffer.from(part) : part;
+        // If the connection closes, this promise never settles, and the garbage collector frees the rest.
+        await new Promise((onSent) => this.#write(bytes, () => setImmediate(onSent)));
+      }
+      this.#end('');
     } catch (error) {
       response.destroy();
       throw error;
@@ -187,24 +193,30 @@ export class GatewayResponse {
   }
 }
 
-/**
- * Joins small chunks into larger chunks, and writes each of these after the previous write was sent. Returns the
- * unwritten rest.
- */
+/** Joins small chunks into larger chunks. Only the last one is short, and it may be empty. */
+export function* joinChunks(chunks: Iterable<string>, prefix = ''): Iterable<string> {
+  let text = prefix;
+  for (const chunk of chunks) {
+    text += chunk;
+    if (text.length < CHUNK_BYTES) continue;
+    yield text;
+    text = '';
+  }
+  yield text;
+}
+
+/** Joins the chunks, and writes each after the previous write was sent. Returns the last one, which is unwritten. */
 export async function writeChunks(
   chunks: Iterable<string>,
   write: (text: string, onSent: () => void) => void,
   prefix = '',
 ): Promise<string> {
-  let text = prefix;
-  for (const chunk of chunks) {
-    text += chunk;
-    if (text.length < CHUNK_BYTES) continue;
-    // If the connection closes, this promise never settles, and the garbage collector frees the rest.
-    await new Promise((onSent) => write(text, () => setImmediate(onSent)));
-    text = '';
+  let rest = '';
+  for (const text of joinChunks(chunks, prefix)) {
+    if (text.length < CHUNK_BYTES) rest = text;
+    else await new Promise((onSent) => write(text, () => setImmediate(onSent)));
   }
-  return text;
+  return rest;
 }
 
 export const toErrorBody = ({ status: code, message }: Failure): object => ({ code, message });

@@ -3,25 +3,55 @@
  * after any status from 500 on. So with these statuses, a repetition must be safe.
  */
 import type { OutgoingHttpHeaders } from 'node:http';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ERRORS, errorRule, isAnswerMissing, Status, type ErrorCode } from '#core/api/errors.js';
 import { reasonOf } from '#core/api/messages.js';
+import type { ClientMemory } from '#core/memory/client-memory.js';
 import { RelevoError } from '#library/index.js';
 import { CODE_TRAILER, OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
 import type { Failure } from '#services/proxy/api/index.js';
 import { findCode } from '#services/proxy/over-etcd/library/error-codes.js';
 import { toApiFailure } from '../errors.js';
+import { joinChunks } from '../gateway/responses.js';
+import type { ApiCall } from '../handler.js';
 
 export interface Answer {
   readonly status: number;
   readonly headers: OutgoingHttpHeaders;
-  /** A function makes a long text in chunks. */
-  readonly body?: string | Uint8Array | (() => Iterable<string>);
+  /** A function makes a long text in chunks. An array has such a text, encoded. */
+  readonly body?: string | Uint8Array | Uint8Array[] | (() => Iterable<string>);
 }
 
 /** Without the charset, Windows PowerShell reads Latin-1. */
 export const JSON_TYPE = 'application/json; charset=utf-8';
 /** The write may have happened. Only with a request id may a client repeat it. */
 const UNKNOWN_OUTCOME = { write: 424, 'repeatable write': 520 };
+
+/**
+ * Encodes a long text for several clients, and counts it until the call ends. Returns the answer as it is if the pool
+ * has no room for that.
+ */
+export async function encodeOnce(
+  answer: Answer,
+  pool: ClientMemory,
+  { caller, signal }: ApiCall,
+): Promise<Answer> {
+  const { body: format } = answer;
+  if (typeof format !== 'function' || signal.aborted) return answer;
+  const memory = pool.open(caller, 'responses');
+  signal.addEventListener('abort', () => memory.release());
+  const body: Buffer[] = [];
+  for (const text of joinChunks(format())) {
+    const bytes = Buffer.from(text);
+    if (!memory.tryGrow(memory.bytes + bytes.length)) {
+      memory.release();
+      return answer;
+    }
+    body.push(bytes);
+    await nextTurn();
+  }
+  return { ...answer, body };
+}
 
 /** A request that the proxy refuses for its form. `answer` says why. */
 export class BadRequest extends Error {

@@ -26,10 +26,12 @@ export function createSend(endpoints: readonly Endpoint[]): Send {
 
 /** A call that the proxy makes for some requests. It ends, and frees its response, when the last of them has left. */
 export class SharedCall extends OpenCall {
+  readonly isAdmitted: boolean;
   #members = 0;
 
-  constructor(caller: KnownCaller) {
+  constructor(caller: KnownCaller, isAdmitted = false) {
     super(caller, Infinity, []);
+    this.isAdmitted = isAdmitted;
   }
 
   /** Adds the request with this signal until it ends, or until the returned function is called. */

@@ -36,6 +36,8 @@ export interface Subject {
   readonly keys: { readonly key: ByteString; readonly rangeEnd?: ByteString };
   /** With `keysOnly`, the answer lacks the values. The response stays in memory until `call` ends. */
   read(call: ApiCall, keysOnly: boolean): Promise<Reading>;
+  /** Rejects if the caller may not read the subject. It reads at most one key. */
+  checkRight(call: ApiCall): Promise<unknown>;
 }
 
 const PAIRS_FIELD_NUMBER = 2;
@@ -64,6 +66,7 @@ export function keySubject(send: Send, key: ByteString): Subject {
   return {
     name: `key ${key}`,
     keys: { key },
+    checkRight: (call) => send('Range', { key, keysOnly: true }, call),
     read: (call, keysOnly) =>
       send('Range', { key, keysOnly }, call).then((response) => {
         const { header, kvs } = decodeViews(RangeResponse, joined(response));
@@ -106,7 +109,9 @@ export function prefixSubject(send: Send, prefix: ByteString, query: Query, path
     const body = isWhole ? Buffer.from([...format()].join('')) : format;
     return { tag, revision, answer: { status: 200, headers, body }, bytes: response.length };
   };
-  return { name: JSON.stringify([keys, nextPage]), keys, read };
+  const checkRight: Subject['checkRight'] = (call) =>
+    send('Range', { ...keys, limit: 1, keysOnly: true }, call);
+  return { name: JSON.stringify([keys, nextPage]), keys, read, checkRight };
 }
 
 /** Yields the pairs of a RangeResponse, and gives its other fields to `others`. */

@@ -1,6 +1,7 @@
 /** Checks the head of a request, and finds its route. Nothing here waits, so a mistake is refused before its body. */
 import { performance } from 'node:perf_hooks';
 import { mayHaveBody, type HttpRequest } from '#runtime/rpc/server/http-exchange.js';
+import { CallSignal } from '../open-call.js';
 import { BadRequest, refusal, type Answer } from './answers.js';
 import { readConditions } from './conditions.js';
 import { parsePath, parseQuery, quote } from './parameters.js';
@@ -34,8 +35,11 @@ export function routeRequest({ url = '', method = '', headers }: HttpRequest): R
     throw new BadRequest(`the request names no ${named}; ${advice}`, 400, 'empty-key');
   }
 
-  const endsAt = query.wait === undefined ? 0 : performance.now() + query.wait;
-  return { route, path, key, query, conditions: readConditions(headers), endsAt };
+  const wait =
+    query.wait === undefined
+      ? null
+      : { endsAt: performance.now() + query.wait, cut: new CallSignal() };
+  return { route, path, key, query, conditions: readConditions(headers), wait };
 }
 
 const isPathOf = ({ path, named }: Resource, given: string): boolean =>

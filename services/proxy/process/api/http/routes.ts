@@ -22,7 +22,7 @@ import {
   type Conditions,
   type Guard,
 } from './conditions.js';
-import { readVersion, type LongPolls } from './long-polls.js';
+import type { LongPolls, PollCall, Wait } from './long-polls.js';
 import { OPENAPI } from './openapi.js';
 import type { ParameterName, Query } from './parameters.js';
 import {
@@ -45,8 +45,7 @@ export interface Input {
   readonly key: ByteString;
   readonly query: Query;
   readonly conditions: Conditions;
-  /** When the wait of a long poll ends, as a time of `performance.now`. */
-  readonly endsAt: number;
+  readonly wait: Wait | null;
 }
 
 export interface Route {
@@ -55,7 +54,7 @@ export interface Route {
   readonly answer: (
     services: Services,
     input: Input,
-    call: ApiCall,
+    call: PollCall,
     body: Uint8Array,
   ) => Promise<Answer>;
 }
@@ -97,11 +96,11 @@ const GUARD_FAILED = refusal(
   'the key does not have the revision that the request demands; read it again',
 );
 
-function getKey(services: Services, input: Input, call: ApiCall): Promise<Answer> {
+function getKey(services: Services, input: Input, call: PollCall): Promise<Answer> {
   return get(services, keySubject(services.send, input.key), input, call);
 }
 
-function getPrefix(services: Services, input: Input, call: ApiCall): Promise<Answer> {
+function getPrefix(services: Services, input: Input, call: PollCall): Promise<Answer> {
   return get(
     services,
     prefixSubject(services.send, input.key, input.query, input.path),
@@ -110,7 +109,7 @@ function getPrefix(services: Services, input: Input, call: ApiCall): Promise<Ans
   );
 }
 
-function get({ polls }: Services, subject: Subject, input: Input, call: ApiCall): Promise<Answer> {
+function get({ polls }: Services, subject: Subject, input: Input, call: PollCall): Promise<Answer> {
   const { ifMatch, ifNoneMatch } = input.conditions;
   // A 404 has priority over the conditions (RFC 9110, 13.2.1). Only a client that waits for the key gets a 304.
   const toAnswer = ({ tag, answer }: Reading): Answer =>
@@ -118,7 +117,7 @@ function get({ polls }: Services, subject: Subject, input: Input, call: ApiCall)
   if (ifNoneMatch === undefined) return subject.read(call, false).then(toAnswer);
   const isKnown = (tag: string): boolean =>
     matches(ifNoneMatch, tag) && (tag !== MISSING_TAG || input.query.wait !== undefined);
-  return polls.poll(subject, isKnown, input.endsAt, call).then(toAnswer);
+  return polls.poll(subject, isKnown, input.wait, call).then(toAnswer);
 }
 
 async function putKey(
@@ -190,9 +189,11 @@ function findGuards(send: Send, input: Input, call: ApiCall): Guard[] | Promise<
   // A retry would choose another tag, and so be another write.
   if (call.requestId !== null)
     throw new BadRequest('If-Match has several tags; with a request id, give one');
-  return readVersion(keySubject(send, key), call).then(({ tag }) =>
-    matches(ifMatch, tag) ? listGuards({ ifMatch: [tag], ifNoneMatch }, query.rev) : guards,
-  );
+  return keySubject(send, key)
+    .read(call, true)
+    .then(({ tag }) =>
+      matches(ifMatch, tag) ? listGuards({ ifMatch: [tag], ifNoneMatch }, query.rev) : guards,
+    );
 }
 
 const modify = (send: Send, request: NewRequest<'Modify'>, call: ApiCall) =>

@@ -2,6 +2,7 @@
  * Plain HTTP: keys, counters and times to live for any language, below /v1/ on the client port (docs/http.md). A
  * request passes these steps: the guard against web pages, the checks of its head, the login, its body, and its route.
  */
+import type { Admission } from '#core/admission/admission.js';
 import { METHODS } from '#core/api/methods.js';
 import { NO_BYTES } from '#core/envelope/frames.js';
 import { RelevoError } from '#library/index.js';
@@ -13,13 +14,13 @@ import {
   type HttpRequest,
   type HttpResponse,
 } from '#runtime/rpc/server/http-exchange.js';
-import { cancelAtHalfClose } from '#runtime/telemetry/half-close.js';
+import { onHalfClose } from '#runtime/telemetry/half-close.js';
 import { failResponse } from '#runtime/telemetry/index.js';
 import type { Endpoint } from '../dispatch.js';
 import { apiError } from '../errors.js';
 import { identifyCaller, readMetadata, usesBrowserLogin } from '../gateway/headers.js';
 import { RequestReader } from '../gateway/request-reader.js';
-import { GatewayResponse } from '../gateway/responses.js';
+import { GatewayResponse, joinChunks } from '../gateway/responses.js';
 import type { ApiCall, Cluster } from '../handler.js';
 import { OpenCall, REQUEST_ID } from '../open-call.js';
 import {
@@ -43,6 +44,7 @@ export interface PlainHttpDependencies {
   readonly endpoints: readonly Endpoint[];
   readonly cluster: Pick<Cluster, 'watch'>;
   readonly limits: RequestLimits;
+  readonly admission: Admission;
 }
 
 /** A token may end again during a long poll. The limit only prevents an endless loop. */
@@ -59,11 +61,12 @@ export class PlainHttp {
   readonly #logins: Logins;
   #isStopping = false;
 
-  constructor({ config, endpoints, cluster, limits }: PlainHttpDependencies) {
+  constructor({ config, endpoints, cluster, limits, admission }: PlainHttpDependencies) {
     this.#limits = limits;
     this.#valueBytesMax = config.requestBytesMax;
     this.#browsers = new BrowserGuard(config);
-    this.#services = { send: createSend(endpoints), polls: new LongPolls(cluster) };
+    const polls = new LongPolls({ cluster, admission, memory: limits.memory });
+    this.#services = { send: createSend(endpoints), polls };
     this.#logins = new Logins(this.#services.send);
   }
 
@@ -96,7 +99,9 @@ export class PlainHttp {
     const caller = password === null ? identified : { ...identified, token: undefined };
     const call = new OpenCall(caller, Infinity, readMetadata(request, REQUEST_ID));
     response.on('close', () => call.end());
-    if (routed.endsAt > 0) cancelAtHalfClose(response);
+    // A half-close looks the same as a client that has left. So a poll gets its answer at once.
+    const cut = routed.wait?.cut;
+    if (cut !== undefined) onHalfClose(response, () => cut.end());
     this.#countLongHead(response, call);
 
     const mayBegin = holdBack(response);
@@ -138,7 +143,7 @@ export class PlainHttp {
       const caller = { ...call.caller, token: await login.token, certificate: '' };
       const { deadline, signal, requestId } = call;
       try {
-        const asUser = { caller, deadline, signal, requestId };
+        const asUser = { caller, deadline, signal, requestId, passwordDigest: password.digest };
         return await routed.route.answer(this.#services, routed, asUser, body);
       } catch (error) {
         if (count === LOGINS_PER_REQUEST_MAX || !needsNewLogin(error, call)) throw error;
@@ -179,10 +184,9 @@ export class PlainHttp {
     const output = new GatewayResponse(response, this.#limits);
     const isHead = request.method === 'HEAD';
 
-    if (typeof body === 'function') {
-      output
-        .sendInChunks(isHead ? [] : body(), headers)
-        .catch(failResponse(response, 'plain HTTP'));
+    if (typeof body === 'function' || Array.isArray(body)) {
+      const parts = typeof body === 'function' ? joinChunks(body()) : body;
+      output.sendInParts(isHead ? [] : parts, headers).catch(failResponse(response, 'plain HTTP'));
       return;
     }
     if (status !== 204 && status !== 304) headers['content-length'] = Buffer.byteLength(body);

@@ -180,7 +180,7 @@ export class Registration
     const { revision } = await this.#keys.put(this.#key, this.#value, { lease, signal, timeoutMs });
     signal.throwIfAborted();
 
-    const kept = this.#keys.lease.keepAlive(lease, ttl * 1_000);
+    const kept = this.#keys.lease.keepAlive(lease);
     signal.addEventListener('abort', () => kept.stop());
     [this.#isAnnounced, this.#reported] = [true, null];
     this.#onOutcome(null);

@@ -4,7 +4,7 @@
  */
 
 export const CHECK_INTERVAL_MS = 1_000;
-export const FAILED_CHECKS_MAX = 3;
+const FAILED_CHECKS_MAX = 3;
 
 export class Health {
   #healthySince = Infinity;

@@ -5,7 +5,7 @@
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { readListing } from '../listing.js';
 import { PROBE_KEY, Subscription, type Subscriber } from '../subscription.js';
-import type { Change, Keys } from '../types.js';
+import type { Change, Keys, Pair } from '../types.js';
 import { isPermanent, readSnapshot, selectorOf, type Snapshot, type Source } from './layers.js';
 
 /** Limits the reads that a stream of writes causes. */
@@ -13,8 +13,8 @@ const READ_PAUSE_MS = 50;
 
 export interface SettingsListener extends Pick<Subscriber, 'onStale' | 'onFresh' | 'onRefused'> {
   /**
-   * Gets the first read, and each later one whose permanent keys or values differ. Two calls never overlap: changes
-   * during a call lead to one further call. It must not throw.
+   * Gets the first read, and each later one in which a key that counts was written or deleted. Two calls never
+   * overlap: changes during a call lead to one further call. It must not throw.
    */
   onSnapshot(snapshot: Snapshot): void | Promise<void>;
 }
@@ -81,7 +81,10 @@ class Watches {
       for await (const { changes } of keys.watch(selectorOf(source), { signal })) {
         if (!isConfirmed) this.#unconfirmed--;
         isConfirmed = true;
-        this.#changedAt = Math.max(this.#changedAt, changes.findLast(mayMatter)?.revision ?? 0);
+        this.#changedAt = Math.max(
+          this.#changedAt,
+          changes.findLast((change) => source.followsExpiring ?? mayMatter(change))?.revision ?? 0,
+        );
         this.#wake();
       }
       this.#end ??= { error: null };
@@ -96,11 +99,14 @@ class Watches {
 const mayMatter = (change: Change): boolean =>
   change.kind === 'delete' || isPermanent(change.pair) || change.pair.version > 1;
 
+/** After a restore, equal revisions do not mean equal values. */
 function haveSameSettings(a: Snapshot, b: Snapshot): boolean {
-  const flatten = ({ parts }: Snapshot): Buffer[] =>
-    parts.flatMap(({ pairs }) =>
-      pairs.filter(isPermanent).flatMap(({ key, value }) => [key, value]),
+  const flatten = ({ parts }: Snapshot): Pair[] =>
+    parts.flatMap(({ source, pairs }) =>
+      source.followsExpiring ? pairs : pairs.filter(isPermanent),
     );
   const [before, after] = [flatten(a), flatten(b)];
-  return before.length === after.length && before.every((bytes, at) => after[at]?.equals(bytes));
+  const isSame = ({ key, value, modRevision }: Pair, other: Pair | undefined): boolean =>
+    other?.modRevision === modRevision && other.key.equals(key) && other.value.equals(value);
+  return before.length === after.length && before.every((pair, at) => isSame(pair, after[at]));
 }

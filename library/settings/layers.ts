@@ -12,6 +12,8 @@ export interface Source {
   readonly prefix: Data;
   /** Whether it may have no keys. Otherwise a typo in a later prefix would start a program with the base alone. */
   readonly isOptional: boolean;
+  /** Whether a follower also gets the changes of its keys that expire. */
+  readonly followsExpiring?: true;
 }
 
 export interface Setting {

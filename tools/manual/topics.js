@@ -36,6 +36,7 @@ export const TOPICS = {
   },
   "Your team's settings": {
     'Staging and production': 'feature flags, shared configuration',
+    'A rollout': 'zero downtime, rolling restart of replicas, canary',
     'Environment variables for any program': 'envconsul, restart after a change',
     'Files and shell scripts': 'confd, reload a configuration file',
     'Service discovery': 'register, health check',

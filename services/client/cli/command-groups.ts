@@ -26,6 +26,7 @@ export const GROUPS: readonly CommandGroup[] = [
       ['elect', 'scheduler me', 'take part in an election among clients'],
       ['run', 'app/ -- env', 'start a program with keys as its variables'],
       ['register', 'k v -- CMD', 'keep a key while a program runs'],
+      ['rollout', 'rollouts/web/', 'wait until all replicas have new settings'],
     ],
   },
   {

@@ -1,5 +1,5 @@
 /** The files and commands of docs/settings-for-programs.md, as they are printed there. */
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { execa } from 'execa';
@@ -22,7 +22,7 @@ import { wipe } from '../processes.js';
 import { portsOfCluster } from '../temporary.js';
 
 const PAGE = textOf('docs/settings-for-programs.md');
-const canRun = hasProgram('python3') && 'typescript' in process.features;
+const canRun = hasProgram('gunicorn') && 'typescript' in process.features;
 
 function commandsOf(heading: string): string[] {
   const section = PAGE.split(`\n## ${heading}\n`)[1]?.split('\n## ')[0] ?? '';
@@ -72,7 +72,7 @@ async function restoreFrom(file: string, fixture: Fixture): Promise<void> {
   await cluster.waitUntilReady();
 }
 
-needs('Python, and a Node that runs TypeScript', canRun)('the page', () => {
+needs('gunicorn, and a Node that runs TypeScript', canRun)('the page', () => {
   test('three services follow 100 changes through faults, and outlive a wrong value', async () => {
     const fixture = await ownCluster({});
     const { cluster } = fixture;
@@ -81,7 +81,9 @@ needs('Python, and a Node that runs TypeScript', canRun)('the page', () => {
       exitCode: 0,
     });
     const shop = start('node shop.mts');
-    const mail = start(commandsOf('Environment variables for any program').join());
+    const mail = start(
+      commandsOf('Environment variables for any program').join().replace(' -- ', ' --trial 2s -- '),
+    );
     const services = [shop, mail, start(commandsOf('Files and shell scripts').join())];
     const allShow = (line: string) =>
       until(`all show ${line}`, () => services.every(({ seen }) => seen.out.endsWith(`${line}\n`)));
@@ -108,6 +110,11 @@ needs('Python, and a Node that runs TypeScript', canRun)('the page', () => {
     const lines = services.flatMap(({ seen }) => seen.out.trim().split('\n').slice(1));
     expect(lines.filter((line) => !/^h(\d+) \1 false$/.test(line))).toEqual([]);
 
+    const cache = join(fixture.directory, 'mail.cache');
+    await until(
+      'they are good',
+      () => existsSync(cache) && readFileSync(cache, 'utf8').includes('h100'),
+    );
     await client.put('base/db/port', '');
     await until('the schema refuses it', () =>
       shop.seen.err.includes('"base/db/port" does not fit'),
@@ -116,6 +123,25 @@ needs('Python, and a Node that runs TypeScript', canRun)('the page', () => {
     expect(shop.seen.out).toMatch(/h100 100 false\n$/);
     expect(services.map(({ ended }) => ended.exitCode)).toEqual([null, null, null]);
   }, 180_000);
+
+  test('the shop is announced, and the pipeline waits for its settings', async () => {
+    const fixture = await emptyCluster(ONE_NODE);
+    const start = openProject(fixture);
+    await start(commandsOf('Staging and production').join('\n')).ended;
+    const [{ port } = { port: 0 }] = await chooseNodePorts(1, portsOfCluster());
+    const [run = '', pipeline = ''] = commandsOf('A rollout');
+    const shop = start(
+      `exec ${run.replace('-b :', '-b 127.0.0.1:').replaceAll('8000', `${port}`)}`,
+    );
+    await until('it is announced', () => shop.seen.err.includes('is announced'));
+    expect(await (await fetch(`http://127.0.0.1:${port}/`)).text()).toBe('db.example:5432');
+
+    const waiting = start(pipeline);
+    await until('it lists the shop', () => waiting.seen.out.includes('"services/web/1 at '));
+    expect((await shop.stop()).exitCode).toBe(0);
+    await until('it sees the shop leave', () => waiting.seen.out.includes('has left'));
+    expect((await waiting.ended).stderr).toContain('has 0 members, but --expect is 3');
+  });
 
   test('undo, discovery, and a cron job on three workers', async () => {
     const fixture = await emptyCluster(ONE_NODE);

@@ -69,6 +69,7 @@ const HIDING_ONCE: Lines = [
   [0, 'run app/ -- true'],
   [2, 'run wrong/ -- true'],
   [0, `register services/a ${SECRET} -- true`],
+  [1, 'rollout rollouts/web/ --wait 100ms'],
   [0, 'lock app/password -- true'],
   [0, 'probe --seconds 0.2'],
   [0, 'restore DIR/backup.jsonl DIR/restored --node-id 1 --nodes 1=127.0.0.1:1'],

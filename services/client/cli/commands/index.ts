@@ -19,6 +19,7 @@ const LOADERS: Readonly<Record<string, () => Promise<Command>>> = {
   elect: async () => (await import('./lock.js')).elect,
   run: async () => (await import('./run.js')).run,
   register: async () => (await import('./register.js')).register,
+  rollout: async () => (await import('./rollout.js')).rollout,
   undo: async () => (await import('./undo.js')).undo,
   history: async () => (await import('./history.js')).history,
   export: async () => (await import('./export.js')).exportKeys,

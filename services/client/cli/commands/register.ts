@@ -1,10 +1,9 @@
 /** `relevo register` announces a service while its program runs. `run/with-registration.ts` does the work. */
-import { InvalidArgumentError } from 'commander';
 import type { Command } from '../command.js';
 import { UsageError } from '../exit-code.js';
 import { parseWholeSeconds } from '../option-values.js';
 import type { RegisterOptions } from '../run/with-registration.js';
-import { graceOption } from './run.js';
+import { graceOption, parseUrl } from './run.js';
 
 export const register: Command<[string[], string[]], RegisterOptions> = {
   name: 'register',
@@ -25,22 +24,22 @@ export const register: Command<[string[], string[]], RegisterOptions> = {
         'after',
         `
 Example: relevo register services/web/1 10.0.0.7:80 -- python3 app.py
-The key comes back after an outage. It goes before the program gets SIGTERM,
-SIGINT or SIGQUIT. The exit code is that of the program.`,
+The key comes back after an outage. It goes after three failed checks in a row,
+and before the program gets SIGTERM, SIGINT or SIGQUIT. A check accepts any
+certificate, unless its URL has a password. The exit code is that of the program.`,
       );
   },
   async run(invocation, [[key, value, ...others], program], options) {
     if (key === undefined || value === undefined || others.length > 0 || program.length === 0)
       throw new UsageError('give a key and a value, then --, then a program');
     if (key === '') throw new UsageError('the key is empty');
-    const pair = [invocation.key(key), await invocation.value(value)] as const;
+    const entry = {
+      key: invocation.key(key),
+      value: await invocation.value(value),
+      ttl: options.ttl,
+    };
     // Other commands start faster without this code.
     const { runRegistered } = await import('../run/with-registration.js');
-    return runRegistered(invocation, pair, program, options);
+    return runRegistered(invocation, entry, program, options);
   },
 };
-
-function parseUrl(text: string): URL {
-  if (/^https?:\/\//i.test(text) && URL.canParse(text)) return new URL(text);
-  throw new InvalidArgumentError('Expected a URL such as http://127.0.0.1:8000/health.');
-}

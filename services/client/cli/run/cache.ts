@@ -6,6 +6,7 @@ import type { Layer, Setting, Source } from '#library/settings/layers.js';
 import { DIRECTORY_MODE } from '#runtime/config/host/file-modes.js';
 import { writeAtomically } from '#runtime/lifecycle/atomic-file.js';
 import { errorCode } from '#runtime/lifecycle/file-calls.js';
+import type { Label } from '../../run/version.js';
 import { PreconditionFailed } from '../exit-code.js';
 import type { Settings } from '../settings.js';
 import { followLinks } from '../symbolic-links.js';
@@ -13,7 +14,8 @@ import { followLinks } from '../symbolic-links.js';
 const HEADER = '# The cache of "relevo run". It may hold secrets. You can delete it.\n';
 const WRITABLE_BY_OTHERS = 0o022;
 
-interface Content {
+/** An older file has no label. */
+interface Content extends Partial<Label> {
   readonly origin: string;
   /** The cluster of the working directory, if the endpoints were found there. */
   readonly clusterId: string | null;
@@ -22,7 +24,8 @@ interface Content {
   readonly layers: readonly (readonly [string, Setting])[][];
 }
 
-export type Cached = Omit<Content, 'layers'> & { readonly layers: readonly Layer[] };
+type Saved = Label & { readonly layers: readonly Layer[] };
+export type Cached = Pick<Content, 'clusterId' | 'savedAt'> & Saved;
 
 export class Cache {
   readonly path: string;
@@ -44,17 +47,20 @@ export class Cache {
     try {
       const content = JSON.parse(file.text.slice(HEADER.length)) as Content;
       if (content.origin !== this.#origin) return 'belongs to other endpoints or prefixes';
-      return { ...content, layers: content.layers.map((entries) => new Map(entries)) };
+      const layers = content.layers.map((entries) => new Map(entries));
+      return { tags: {}, revision: 0, ...content, layers };
     } catch {
       return 'is damaged';
     }
   }
 
-  save(layers: readonly Layer[], clusterId: string | null): void {
+  save({ layers, tags, revision }: Saved, clusterId: string | null): void {
     const content: Content = {
       origin: this.#origin,
       clusterId,
       savedAt: new Date().toISOString(),
+      tags,
+      revision,
       layers: layers.map((layer) => [...layer]),
     };
     const path = followLinks(this.path);

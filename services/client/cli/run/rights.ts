@@ -1,9 +1,60 @@
-/** Tells the user of `run` and `register` how to get a missing right. */
-import type { Permission, RelevoClient } from '#library/index.js';
+/** Checks the rights of `run` and `register` at their start, and tells the user how to get a missing one. */
+import {
+  hasCode,
+  RelevoError,
+  type Permission,
+  type RelevoClient,
+  type TxnOperation,
+} from '#library/index.js';
 import { permitCommand, type Right } from '#library/permit-command.js';
+import { PreconditionFailed } from '../exit-code.js';
 
+/** An outage delays the program's start by this time, and no more. */
+const TRY_TIMEOUT_MS = 3_000;
 /** The refusal is already known, so it must not wait long for its explanation. */
 const ROLES_TIMEOUT_MS = 2_000;
+
+export interface Need extends Right {
+  /** The part of `access` without which the command does not start. Default: all of it. */
+  readonly tried?: 'write';
+}
+
+/** Throws if a right is missing, and names the commands that give it. Resolves with the error of an outage, or null. */
+export async function requireRights(
+  client: RelevoClient,
+  needs: readonly Need[],
+): Promise<RelevoError | null> {
+  const errors = await Promise.all(needs.map((need) => tryRight(client, need)));
+  const denied = errors.find((error) => hasCode(error, 'permission-denied'));
+  if (denied === undefined) {
+    const error = errors.find((each) => each !== null) ?? null;
+    if (error?.outcome === 'refused') throw error;
+    return error;
+  }
+  const missing = needs.filter((_, at) => hasCode(errors[at], 'permission-denied'));
+  // The right to read must not replace a wider one.
+  const widest = missing.filter((need) => missing.find(({ key }) => key === need.key) === need);
+  const commands = await Promise.all(widest.map((need) => commandFor(client, need)));
+  throw new PreconditionFailed(
+    `${denied.reason}; to give the missing rights:\n  ${commands.join('\n  ')}`,
+  );
+}
+
+/** The cluster checks the rights for both branches of a transaction, but runs only the empty one. */
+async function tryRight(client: RelevoClient, need: Need): Promise<RelevoError | null> {
+  const { key, isPrefix, access, tried = access } = need;
+  const selector = isPrefix ? { prefix: key } : { key };
+  const failure: TxnOperation[] = [];
+  if (tried !== 'write') failure.push({ kind: 'range', ...selector });
+  if (tried !== 'read') failure.push({ kind: 'delete', ...selector });
+  try {
+    await client.txn({ failure }, { timeoutMs: TRY_TIMEOUT_MS });
+    return null;
+  } catch (error) {
+    if (error instanceof RelevoError) return error;
+    throw error;
+  }
+}
 
 /** Returns the command for one of the user's roles, if possible for one that already has a right to the key. */
 export async function commandFor({ auth }: RelevoClient, right: Right): Promise<string> {

@@ -1,10 +1,11 @@
 /** The job of `relevo lock`: a program, and all processes that it starts. None of them may outlive the lock. */
 import process from 'node:process';
 import type { Ownership } from '#library/index.js';
+import type { Version } from '../../run/version.js';
 import { UsageError, type ExitCode } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { FATAL_SIGNALS, SUSPENDING_SIGNALS } from './signals.js';
-import { Supervision } from './supervision.js';
+import { Supervision, withoutSettings } from './supervision.js';
 
 /** How long a job may clean up after its lock is lost. The job of the next holder may already be running. */
 const LOST_GRACE_MS = 1_000;
@@ -16,7 +17,7 @@ export async function runLocked(
   words: readonly string[],
 ): Promise<ExitCode> {
   const note = (text: string): void => invocation.print.note(`relevo: ${text}`);
-  const supervision = new Supervision<null>(invocation);
+  const supervision = new Supervision<Version>(invocation);
   const onSignal = (signal: NodeJS.Signals): void => {
     // A suspended process would lose the lock, and its job would later run without it.
     if (signal === 'SIGTSTP') note('a job that holds a lock is not suspended; Ctrl+C ends it');
@@ -35,11 +36,14 @@ export async function runLocked(
   const status = await supervision.run({
     words,
     graceMs: LOST_GRACE_MS,
-    isJob: true,
-    first: null,
+    machine: withoutSettings({
+      mode: 'job',
+      graceMs: LOST_GRACE_MS,
+      hasCheck: false,
+      hasKey: false,
+    }),
     environmentOf: () => ({ ...process.env, ...variables }),
-    areEqual: () => true,
-    onRest: (pids) =>
+    onRestOfJob: (pids) =>
       note(`the lock is held until these processes of the job end: ${pids.join(', ')}`),
     onFailedStart: (text) => (failure = new UsageError(text)),
   });

@@ -1,195 +1,220 @@
-/** The work of `relevo run`: it reads the settings from the cluster or the cache, and follows them. */
+/** The work of `relevo run`: it connects the supervisor of a program with the cluster, the cache and the log. */
+import { hostname } from 'node:os';
 import process from 'node:process';
-import { toClientOptions } from '#library/configuration.js';
-import { timeoutUntil } from '#library/durations.js';
-import { Relevo, RelevoError, type RelevoClient } from '#library/index.js';
-import { followSettings, type SettingsListener } from '#library/settings/follow.js';
-import {
-  haveSameValues,
-  quoteKey,
-  readSnapshot,
-  toLayers,
-  type Layer,
-  type Source,
-} from '#library/settings/layers.js';
-import { toVariables } from '#library/settings/variables.js';
+import { RelevoError, type RelevoClient } from '#library/index.js';
+import { followSettings } from '#library/settings/follow.js';
+import { readSnapshot, type Snapshot, type Source } from '#library/settings/layers.js';
 import { withStoredVariables } from '#runtime/config/sources/stored-variables.js';
-import { errorCode } from '#runtime/lifecycle/file-calls.js';
-import type { SupervisorAction } from '../../run/supervisor.js';
+import { Member, type MemberAction } from '../../run/member.js';
+import type { Records } from '../../run/records.js';
+import { chooseStart } from '../../run/start.js';
+import { Supervisor, type Start } from '../../run/supervisor.js';
+import { haveSameTags, type Label } from '../../run/version.js';
 import type { ExitCode } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import type { PrefixOptions } from '../prefix-options.js';
+import { Announcement, needOf, type Entry } from './announcement.js';
 import { Cache, type Cached } from './cache.js';
-import { Supervision } from './supervision.js';
+import { isRefusal, readFirst, type FirstRead } from './first-read.js';
+import { Membership } from './membership.js';
+import type { Need } from './rights.js';
+import type { RolloutKeys } from './rollout-keys.js';
+import { RunLog } from './run-log.js';
+import { Supervision, type Machine } from './supervision.js';
+import { groupOf, toCachedVersion, toVersion, type RunVersion } from './versions.js';
 
-/** With a cache, the start waits this long for the cluster, unless the user sets a timeout. It outlasts a failover. */
-const CACHE_AFTER_MS = 5_000;
-const NAMED_VARIABLES_MAX = 5;
+const CLOSE_TIMEOUT_MS = 1_000;
 
 export interface RunOptions extends PrefixOptions {
   readonly restart?: true;
   readonly cache?: string;
-  /** In seconds. */
+  /** In seconds, like `trial`. */
   readonly grace: number;
+  readonly trial: number;
+  readonly check?: URL;
   readonly preferEnv: readonly string[];
-}
-
-interface Version {
-  readonly layers: readonly Layer[];
-  /** By their names. */
-  readonly variables: Layer;
-  readonly isFromCache: boolean;
+  readonly entry: Entry | null;
+  readonly keys: RolloutKeys | null;
 }
 
 export class Run {
   readonly #invocation: Invocation;
   readonly #sources: readonly Source[];
+  /** The sources, and then the records of the rollout. */
+  readonly #followed: readonly Source[];
   readonly #options: RunOptions;
+  readonly #words: readonly string[];
   readonly #cache: Cache | null;
-  #clusterId: string | null;
-  /** The invocation has no client without a connection, so a start with a cache has its own. */
-  #ownClient: Relevo | undefined;
+  readonly #log: RunLog;
+  readonly #group: string;
+  #membership: Membership | null = null;
 
-  constructor(invocation: Invocation, sources: readonly Source[], options: RunOptions) {
-    const { settings } = invocation;
+  constructor(
+    invocation: Invocation,
+    sources: readonly Source[],
+    words: readonly string[],
+    options: RunOptions,
+  ) {
+    const { cache, keys } = options;
     this.#invocation = invocation;
     this.#sources = sources;
+    this.#followed = keys === null ? sources : [...sources, keys.source];
+    this.#words = words;
     this.#options = options;
-    this.#cache = options.cache === undefined ? null : new Cache(options.cache, settings, sources);
-    this.#clusterId = settings.clusterId;
+    this.#cache = cache === undefined ? null : new Cache(cache, invocation.settings, sources);
+    this.#log = new RunLog(invocation.print, words[0] ?? '', options.check !== undefined);
+    this.#group = groupOf(sources, options);
   }
 
-  start(words: readonly string[]): Promise<ExitCode> {
-    return Supervision.passingSignals<Version>(this.#invocation, async (supervision) => {
+  start(): Promise<ExitCode> {
+    return Supervision.passingSignals<RunVersion>(this.#invocation, async (supervision) => {
+      const { grace, check, entry } = this.#options;
+      const [read, cached] = await this.#readFirst();
+      const { client, clusterId } = read;
       const ended = new AbortController();
       try {
-        const [client, first] = await this.#readFirst();
-        if (this.#options.restart === true)
-          followSettings(client, this.#sources, this.#listenerFor(supervision), [ended.signal]);
-        else void Promise.all([this.#ownClient?.close(0), this.#invocation.disconnect()]);
+        const machine = this.#createMachine(client, await this.#chooseStart(read, cached));
+        if (this.#options.restart === true) this.#follow(client, supervision, ended.signal);
+        else if (entry === null) void Promise.all([client.close(0), this.#invocation.disconnect()]);
         return await supervision.run({
-          words,
-          graceMs: this.#options.grace * 1_000,
-          first,
+          words: this.#words,
+          machine,
+          graceMs: grace * 1_000,
+          check,
+          ...(entry && { key: new Announcement(client, entry, this.#log.note) }),
           environmentOf,
-          areEqual: (a, b) => haveSameValues(a.variables, b.variables),
-          onAction: (action) => this.#onAction(action, words),
-          onFailedStart: (text, error, version) =>
-            this.#note(text + explainFailedStart(error, version)),
+          onAction: (action) => this.#onAction(action, supervision, clusterId),
+          onFailedStart: this.#log.onFailedStart,
         });
       } finally {
         ended.abort();
-        await this.#ownClient?.close(0);
+        await this.#membership?.leave();
+        await client.close(CLOSE_TIMEOUT_MS);
       }
     });
   }
 
-  async #readFirst(): Promise<[RelevoClient, Version]> {
-    const cached = this.#cache?.load();
-    if (typeof cached === 'object') return this.#readOrUse(cached);
+  async #readFirst(): Promise<[FirstRead, Cached | null]> {
+    const { entry, keys } = this.#options;
+    const needs: Need[] = entry === null ? [] : [needOf(entry)];
+    if (keys !== null) needs.push({ key: keys.prefix, isPrefix: true, access: 'read-write' });
+    const loaded = this.#cache?.load();
+    const cached = typeof loaded === 'object' ? loaded : null;
     try {
-      const client = await this.#invocation.client();
-      const snapshot = await readSnapshot(client, this.#sources, this.#invocation.readOptions());
-      return [client, this.#toVersion(toLayers(snapshot))];
+      return [await readFirst(this.#invocation, this.#followed, needs, cached), cached];
     } catch (error) {
-      if (cached !== undefined && !isRefusal(error)) this.#note(`${this.#cache?.path} ${cached}`);
+      if (typeof loaded === 'string' && error instanceof RelevoError && !isRefusal(error))
+        this.#log.note(`${this.#cache?.path} ${loaded}`);
       throw error;
     }
   }
 
-  async #readOrUse(cached: Cached): Promise<[RelevoClient, Version]> {
-    const { settings } = this.#invocation;
-    // While the cluster of the working directory is stopped, another one may have its port.
-    if (settings.unreachableReason !== null) this.#clusterId = cached.clusterId ?? 'unknown';
-    const options = {
-      ...toClientOptions({ ...settings, clusterId: this.#clusterId }),
-      name: 'relevo',
-    };
-    const timeoutMs = settings.isTimeoutGiven ? settings.timeoutMs : CACHE_AFTER_MS;
-    const endsAt = performance.now() + timeoutMs;
-    try {
-      // If several endpoints all reject our certificate, only `connect` says so. A call would just time out.
-      this.#ownClient = await Relevo.connect(settings.endpoints, { ...options, timeoutMs });
-      const snapshot = await readSnapshot(this.#ownClient, this.#sources, {
-        ...this.#invocation.readOptions(),
-        timeoutMs: timeoutUntil(endsAt),
-      });
-      return [this.#ownClient, this.#toVersion(toLayers(snapshot))];
-    } catch (error) {
-      if (!(error instanceof RelevoError) || isRefusal(error)) throw error;
-      this.#note(
-        `starting with the settings that ${this.#cache?.path} has saved at ${cached.savedAt}, because the cluster cannot be reached: ${error.reason}`,
+  /** Throws if there are no valid settings. */
+  async #chooseStart(
+    { client, snapshot }: FirstRead,
+    saved: Cached | null,
+  ): Promise<Start<RunVersion>> {
+    const cached = saved && toCachedVersion(saved, this.#options);
+    const isOutage = snapshot instanceof RelevoError;
+    const { version: newest, records } = isOutage
+      ? { version: cached as RunVersion, records: null }
+      : this.#split(snapshot);
+    const label = records?.proofs.get(this.#group)?.value;
+    const known = [newest, cached].find((each) => each && haveSameTags(each.tags, label?.tags));
+    const proved = known ?? (label ? await this.#readProved(client, label) : null);
+    const start = chooseStart({ newest, cached, proved }, records);
+    if (start === null) throw newest.error as Error;
+
+    const why = isOutage
+      ? `the cluster cannot be reached: ${snapshot.reason}`
+      : newest.problem === null
+        ? 'the newest are not proved yet'
+        : `the newest are invalid: ${newest.problem}`;
+    if (start.first.isFromCache)
+      this.#log.note(
+        `starting with the settings that ${this.#cache?.path} has saved at ${saved?.savedAt}, because ${why}`,
       );
-      this.#ownClient ??= new Relevo(settings.endpoints, options);
-      return [this.#ownClient, { ...this.#toVersion(cached.layers), isFromCache: true }];
-    }
+    else if (start.first !== newest)
+      this.#log.note(
+        `starting with the settings of revision ${start.first.revision}, because ${why}`,
+      );
+    return start;
   }
 
-  #toVersion(layers: readonly Layer[]): Version {
-    const variables = toVariables(layers, this.#options);
-    for (const name of this.#options.preferEnv) if (name in process.env) variables.delete(name);
-    return { layers, variables, isFromCache: false };
+  /** Resolves with null if the history no longer has this version. */
+  async #readProved(client: RelevoClient, { tags, revision }: Label): Promise<RunVersion | null> {
+    const options = { ...this.#invocation.readOptions(), revision };
+    const snapshot = await readSnapshot(client, this.#sources, options).catch(() => null);
+    const version = snapshot && toVersion(snapshot, this.#options);
+    return haveSameTags(tags, version?.tags) ? version : null;
   }
 
-  #listenerFor(supervision: Supervision<Version>): SettingsListener {
-    const keep = (reason: string): void => this.#note(`the settings stay as they are: ${reason}`);
+  #split({ parts, revision }: Snapshot): { version: RunVersion; records: Records | null } {
+    const { length } = this.#sources;
+    const version = toVersion({ parts: parts.slice(0, length), revision }, this.#options);
     return {
-      onSnapshot: (snapshot) => {
-        try {
-          supervision.offer(this.#toVersion(toLayers(snapshot)));
-        } catch (error) {
-          keep((error as Error).message);
-        }
-      },
-      onRefused: (error) => keep(error.message),
-      onStale: () => keep('the cluster does not answer'),
-      onFresh: () => this.#note('the settings can be read again'),
+      version,
+      records: this.#options.keys?.parse(parts[length]?.pairs ?? [], revision) ?? null,
     };
   }
 
-  #onAction(action: SupervisorAction<Version>, [program]: readonly string[]): void {
-    if (action.type === 'terminate')
-      this.#note(`restarting ${program} for ${describeChange(action.from, action.to)}`);
-    else if (action.type === 'fall-back')
-      this.#note(
-        `${program} has failed with status ${action.status}, so it gets its previous settings back, until the next change`,
+  #createMachine(client: RelevoClient, start: Start<RunVersion>): Machine<RunVersion> {
+    const { grace, trial, check, entry, keys, restart } = this.#options;
+    const times = { graceMs: grace * 1_000, trialMs: trial * 1_000, random: Math.random };
+    const options = { ...times, hasKey: entry !== null, hasCheck: check !== undefined };
+    if (keys === null)
+      return new Supervisor(start, { ...options, mode: restart ? 'restart' : 'once' });
+
+    const group = this.#group;
+    this.#membership = new Membership(client, keys, group, ({ message }) =>
+      this.#log.noteOnce(`this replica cannot take part in the rollout: ${message}`),
+    );
+    const service = entry === null ? '' : `${Buffer.from(entry.key).toString()} at `;
+    const name = `${service}${hostname()} pid ${process.pid}`;
+    return new Member(start, { ...options, id: this.#membership.id, name, group });
+  }
+
+  #follow(client: RelevoClient, supervision: Supervision<RunVersion>, ended: AbortSignal): void {
+    const keep = (reason: string): void =>
+      this.#log.note(`the settings stay as they are: ${reason}`);
+    let lastProblem: string | null = null;
+    const onSnapshot = (snapshot: Snapshot): void => {
+      const { version, records } = this.#split(snapshot);
+      if (version.problem !== null && version.problem !== lastProblem) keep(version.problem);
+      lastProblem = version.problem;
+      supervision.handle(
+        records ? { type: 'records', records, version } : { type: 'settings', version },
       );
-    else if (action.type === 'save' && !action.settings.isFromCache) this.#save(action.settings);
+    };
+    const listener = {
+      onSnapshot,
+      onRefused: (error: Error) => keep(error.message),
+      onStale: () => keep('the cluster does not answer'),
+      onFresh: () => this.#log.note('the settings can be read again'),
+    };
+    followSettings(client, this.#followed, listener, [ended]);
   }
 
-  #save({ layers }: Version): void {
+  #onAction(
+    action: MemberAction<RunVersion>,
+    supervision: Supervision<RunVersion>,
+    clusterId: string | null,
+  ): void {
+    this.#log.onAction(action);
+    if (action.type === 'write')
+      void this.#membership
+        ?.write(action.write)
+        .then((result) => supervision.handle({ type: 'written', result }));
+    if (action.type !== 'good' || action.version.isFromCache) return;
     try {
-      this.#cache?.save(layers, this.#clusterId);
+      this.#cache?.save(action.version, clusterId);
     } catch (error) {
-      this.#note(`the cache stays as it is: ${(error as Error).message}`);
+      this.#log.note(`the cache stays as it is: ${(error as Error).message}`);
     }
-  }
-
-  #note(text: string): void {
-    this.#invocation.print.note(`relevo: ${text}`);
   }
 }
 
-const isRefusal = (error: unknown): boolean =>
-  error instanceof RelevoError && error.outcome === 'refused';
-
-function environmentOf({ variables }: Version): NodeJS.ProcessEnv {
+function environmentOf({ variables }: RunVersion): NodeJS.ProcessEnv {
   const values = Array.from(variables, ([name, { value }]) => [name, value] as const);
   return withStoredVariables(process.env, Object.fromEntries(values));
-}
-
-/** It names no value, because values may be secrets. */
-function describeChange({ variables: before }: Version, { variables: after }: Version): string {
-  const names = [...new Set([...before.keys(), ...after.keys()])].filter(
-    (name) => before.get(name)?.value !== after.get(name)?.value,
-  );
-  const others = names.splice(NAMED_VARIABLES_MAX).length;
-  return `a change of ${names.join(', ')}${others > 0 ? ` and ${others} more` : ''}`;
-}
-
-/** The limit for all variables together depends on the host, so only a start can tell. */
-function explainFailedStart(error: Error, { variables }: Version): string {
-  const [largest] = [...variables.values()].sort((a, b) => b.value.length - a.value.length);
-  if (errorCode(error) !== 'E2BIG' || largest === undefined) return '';
-  return `; the ${variables.size} settings are too large for an environment, and the largest is ${quoteKey(largest.key)}`;
 }

@@ -19,7 +19,7 @@ export function formatHistory(invocation: Invocation, scope: Scope): string {
 /** Returns `relevo NAME SCOPE WORDS` for a shell. It reaches the same cluster as this invocation. */
 export function formatCommand(
   { cli, settings }: Invocation,
-  name: 'undo' | 'del' | 'history',
+  name: 'undo' | 'del' | 'history' | 'rollout',
   words: readonly (string | number)[],
   scope?: Scope,
 ): string {

@@ -3,7 +3,7 @@ import { runDetectionTable } from './cli/detection-table.js';
 import { runLife } from './cli/life.js';
 import { runMany } from './cli/many.js';
 import { readOptions, USAGE, type Options } from './cli/options.js';
-import { runArchiveSeeds, runOverEtcdSeeds } from './cli/small-worlds.js';
+import { runArchiveSeeds, runOverEtcdSeeds, runRolloutSeeds } from './cli/small-worlds.js';
 import { runSingle } from './cli/single.js';
 
 const WORKER = new URL('./cli/worker.js', import.meta.url);
@@ -22,6 +22,7 @@ async function main(): Promise<number> {
   }
   if (options.overEtcd) return runOverEtcdSeeds(options);
   if (options.archive) return runArchiveSeeds(options);
+  if (options.rollout) return runRolloutSeeds(options);
   if (options.detection !== null) return runDetectionTable(options.detection);
   if (options.life !== null) return runLife(options.life);
   return options.seed !== null || options.plan !== null

@@ -14,6 +14,7 @@ import { STATE_EDITS } from './edits/state.js';
 import { LEASE_EDITS } from './edits/leases.js';
 import { WATCH_EDITS } from './edits/watches.js';
 import { REQUEST_EDITS } from './edits/requests.js';
+import { ROLLOUT_EDITS } from './edits/rollout.js';
 import { buildMutant, type Edit } from './edits/edit.js';
 import { violationOf } from './edits/worlds.js';
 
@@ -33,6 +34,7 @@ const EDITS = [
   WATCH_EDITS,
   REQUEST_EDITS,
   READ_ONLY_EDITS,
+  ROLLOUT_EDITS,
 ];
 
 /**

@@ -91,6 +91,7 @@ export const CI: Plan = {
     stage('simulator', `${SIMULATE} --seeds 300 --workers 1`),
     stage('simulated-etcd', `${SIMULATE} --over-etcd --seeds 500`),
     stage('simulated-archive', `${SIMULATE} --archive --seeds 150 --start 1000`),
+    stage('simulated-rollout', `${SIMULATE} --rollout --seeds 300`),
     program('simulated-library', '--seeds 90'),
     jest('computing-tests', 'TEST_SIZE=1', COMPUTING_TESTS),
     stage(
@@ -205,6 +206,7 @@ export const FULL_RUN: Plan = {
     stage('heavy-simulator', `${SIMULATE} --heavy --seeds 200 --start $SEED --keep-going`),
     stage('simulated-etcd', `${SIMULATE} --over-etcd --seeds 5000 --start $SEED`),
     stage('simulated-archive', `${SIMULATE} --archive --seeds 2000 --start $SEED --keep-going`),
+    stage('simulated-rollout', `${SIMULATE} --rollout --seeds 5000 --start $SEED --keep-going`),
     program('simulated-library', '--seeds 1000 --start $SEED --keep-going'),
     stage('simulated-life', `${SIMULATE} --life 2`),
     jest('computing-tests', FULL_SIZE, COMPUTING_TESTS),

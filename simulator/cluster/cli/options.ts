@@ -21,6 +21,7 @@ simulator/README.md explains it.
   --detection M instead: a table of failovers on several networks, and of needless elections in M simulated minutes
   --over-etcd   instead: a proxy in front of a model of etcd; with --seeds, --start, --nightly, --seed, --trace
   --archive     instead: the archiver and restores; with the same options
+  --rollout     instead: replicas under relevo run; with the same options
 one run:
   --seed N      this one
   --plan FILE   a plan that --shrink saved
@@ -41,6 +42,7 @@ export interface Options {
   readonly detection: number | null;
   readonly overEtcd: boolean;
   readonly archive: boolean;
+  readonly rollout: boolean;
   /** What changes the plan of a seed. */
   readonly overrides: PlanOverrides;
   readonly workers: number;
@@ -70,6 +72,7 @@ export function readOptions(args: readonly string[]): Options {
       nightly: { type: 'boolean' },
       'over-etcd': { type: 'boolean' },
       archive: { type: 'boolean' },
+      rollout: { type: 'boolean' },
       heavy: { type: 'boolean' },
       trace: { type: 'boolean' },
       shrink: { type: 'boolean' },
@@ -108,6 +111,7 @@ export function readOptions(args: readonly string[]): Options {
     detection: whole('detection') ?? null,
     overEtcd: values['over-etcd'] ?? false,
     archive: values.archive ?? false,
+    rollout: values.rollout ?? false,
     overrides: { heavy: values.heavy ?? false, ...(nodes !== undefined && { nodes }) },
     workers: Math.max(1, whole('workers') ?? availableParallelism()),
     trace: values.trace ?? false,

@@ -1,7 +1,8 @@
-/** `npm run simulate` with `--over-etcd` or `--archive`. Their seeds are short, so they run in this process. */
+/** `npm run simulate` with `--over-etcd`, `--archive` or `--rollout`. Their short seeds run in this process. */
 import { EVENTS as ARCHIVE_EVENTS, runArchive } from '../../archive/run.js';
 import { etcdWire } from '../../over-etcd/wire.js';
 import { EVENTS, runOverEtcd } from '../../over-etcd/world.js';
+import { EVENTS as ROLLOUT_EVENTS, runRollout } from '../../rollout/run.js';
 import type { Options } from './options.js';
 
 /** With fewer seeds, an event may be missing by chance. */
@@ -19,9 +20,21 @@ export const runOverEtcdSeeds = (options: Options): number =>
   );
 
 export const runArchiveSeeds = (options: Options): number =>
-  runSeeds('archive', ARCHIVE_EVENTS, options, (seed, count) =>
-    runArchive(seed, (time, text) => {
-      for (const event of ARCHIVE_EVENTS) if (text.includes(event)) count(event);
+  runNarrated('archive', ARCHIVE_EVENTS, runArchive, options);
+
+export const runRolloutSeeds = (options: Options): number =>
+  runNarrated('rollout', ROLLOUT_EVENTS, runRollout, options);
+
+/** For a world whose events are parts of its trace. */
+const runNarrated = (
+  name: string,
+  events: readonly string[],
+  run: (seed: number, note: (time: string, text: string) => void) => string | null,
+  options: Options,
+): number =>
+  runSeeds(name, events, options, (seed, count) =>
+    run(seed, (time, text) => {
+      for (const event of events) if (text.includes(event)) count(event);
       if (options.trace) console.log(`${time} ${text}`);
     }),
   );

@@ -45,16 +45,14 @@ that it writes to must refuse a lower revision than it has seen.`,
   },
   async run(invocation, [name, program], options) {
     requireName(name);
+    // After Ctrl+C, a script must not go on as if its job had run.
+    if (program.length > 0)
+      invocation.signal.addEventListener('abort', () => dieOfSignalAtExit('SIGINT'));
     const client = await invocation.client();
     const acquireOptions = lockOptions(invocation, options.ttl);
-    const ownership = await (
-      options.try === true
-        ? client.tryLock(name, acquireOptions)
-        : client.lock(name, acquireOptions)
-    ).finally(() => {
-      // After Ctrl+C, a script must not go on as if its job had run.
-      if (program.length > 0 && invocation.signal.aborted) dieOfSignalAtExit('SIGINT');
-    });
+    const ownership = await (options.try === true
+      ? client.tryLock(name, acquireOptions)
+      : client.lock(name, acquireOptions));
     if (ownership !== null) return hold(invocation, ownership, program);
     // A lock has the keys of an election. The holder may be gone by now, and a failed read must not change the answer.
     const holder = await client

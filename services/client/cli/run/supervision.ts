@@ -207,10 +207,14 @@ export class Supervision<V> {
   /** Nobody renews the key of a suspended process. So the key goes, and the program waits for `fg` too. */
   async #suspend({ key }: Service<V>): Promise<void> {
     const wasWanted = key?.isWanted === true;
+    this.#causes.delete('SIGCONT');
     await key?.withdraw();
-    this.#program?.signalAll('SIGSTOP');
-    process.kill(process.pid, 'SIGSTOP');
-    this.#program?.signalAll('SIGCONT');
+    // Below another program, the shell is back at once, and `fg` may have come already.
+    if (!this.#causes.has('SIGCONT')) {
+      this.#program?.signalAll('SIGSTOP');
+      process.kill(process.pid, 'SIGSTOP');
+      this.#program?.signalAll('SIGCONT');
+    }
     if (wasWanted && !this.#exited.signal.aborted && !this.#isEnding) key.announce();
   }
 

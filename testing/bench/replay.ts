@@ -1,20 +1,19 @@
 /**
- * The case `replay`: the leader ends while a follower that has restarted still replays its log. That follower has all
+ * The row `replay`: the leader ends while a follower that has restarted still replays its log. That follower has all
  * entries, so Raft allows it to lead, but it cannot answer yet. The control has two ready followers instead.
  *
  * The controls run before the log is filled, because each fault then needs a restart, and a replay takes seconds.
  * The caller runs in this process, because it must write until the replay ends, and not for a fixed time.
  */
-import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Relevo } from '#library/index.js';
 import { until, type ClusterProcess } from '#tools/cluster/index.js';
 import type { Load } from './callers.js';
-import type { Case } from './cases.js';
-import { findLeader, TIMEOUT_MS, waitUntilIdle, type Plan } from './measurement.js';
 import type { Sample } from './report.js';
+import type { Row } from './row.js';
+import type { Plan } from './subject.js';
 import type { System } from './system.js';
-import { takeTurns } from './turns.js';
+import { findLeader, TIMEOUT_MS, waitUntilIdle } from './usage.js';
 
 interface Subject {
   readonly system: System;
@@ -26,13 +25,16 @@ interface Wait {
   readonly failed: number;
 }
 
+/** The longest wait after each signal, in ms. */
+type Signals = Readonly<Record<'stop' | 'kill' | 'failed', number>>;
+
 type Fault = (leader: ClusterProcess) => Promise<unknown>;
 
 const TRANSACTIONS = 80_000;
 const PUTS_PER_TRANSACTION = 10;
 const FILLING_CALLERS = 100;
 /** A snapshot would shorten the replay. Without one, each restart replays all transactions, so one fill is enough. */
-const NO_SNAPSHOTS = { SNAPSHOT_ENTRIES: '10000000', SNAPSHOT_BYTES: '64GiB' };
+export const NO_SNAPSHOTS = { SNAPSHOT_ENTRIES: '10000000', SNAPSHOT_BYTES: '64GiB' };
 /** The caller writes for this time before the fault. */
 const BEFORE_MS = 500;
 /**
@@ -48,35 +50,37 @@ const REPLAYED_SHARE_MAX = 0.75;
 /** A node needs time to report its metrics, so frequent polls would slow the replay. */
 const POLL_MS = 200;
 
-/** Returns the samples of each system. There are none for etcd's members, which keep their state on disk. */
-export async function measureReplay({ load }: Case, plan: Plan): Promise<Sample[][]> {
-  const systems: System[] = [];
-  const subjects: Subject[] = [];
-  try {
-    for (const start of plan.systems) {
-      const system = await start(join(plan.directory, String(systems.length + 1)), {
-        defaults: NO_SNAPSHOTS,
-      });
-      systems.push(system);
-      if (system.connect !== undefined) subjects.push({ system, client: await system.connect() });
-    }
-    const controls = await takeTurns(subjects, plan.rounds, async (subject) => {
-      const { stop, kill, failed } = await measureSignals(subject, measureControl);
-      return { stopControlMs: stop, killControlMs: kill, failed };
-    });
-    for (const subject of subjects) await fill(subject, load);
-    const replays = await takeTurns(subjects, plan.rounds, async (subject) => {
-      const { stop, kill, failed } = await measureSignals(subject, measureDuringReplay);
-      return { stopWaitMs: stop, killWaitMs: kill, failed };
-    });
-    return systems.map((system) => {
-      const at = subjects.findIndex((subject) => subject.system === system);
-      return [...(controls[at] ?? []), ...(replays[at] ?? [])];
-    });
-  } finally {
-    for (const { client } of subjects) await client.close();
-    for (const system of systems) await system.stop();
-  }
+/** Runs the controls, and fills the log. Each turn reports one of the controls too. */
+export async function prepareReplay(
+  { system }: { readonly system: System },
+  { load }: Row,
+  { rounds }: Plan,
+): Promise<() => Promise<Sample>> {
+  const withClient = async <Result>(
+    work: (subject: Subject) => Promise<Result>,
+  ): Promise<Result> => {
+    const client = await system.connect?.();
+    if (client === undefined) throw new Error("the replay needs Relevo's nodes");
+    return work({ system, client }).finally(() => client.close());
+  };
+  const controls: Signals[] = [];
+  await withClient(async (subject) => {
+    while (controls.length < rounds) controls.push(await measureSignals(subject, measureControl));
+    await fill(subject, load);
+  });
+  return async () => {
+    const { stop, kill, failed } = await withClient((subject) =>
+      measureSignals(subject, measureDuringReplay),
+    );
+    const control = controls.shift();
+    return {
+      stopWaitMs: stop,
+      killWaitMs: kill,
+      stopControlMs: control?.stop,
+      killControlMs: control?.kill,
+      failed: failed + (control?.failed ?? 0),
+    };
+  };
 }
 
 async function fill({ system, client }: Subject, { keys, valueBytes }: Load): Promise<void> {
@@ -94,7 +98,7 @@ async function fill({ system, client }: Subject, { keys, valueBytes }: Load): Pr
 async function measureSignals(
   subject: Subject,
   measure: (subject: Subject, fault: Fault) => Promise<Wait>,
-): Promise<{ stop: number; kill: number; failed: number }> {
+): Promise<Signals> {
   const stop = await measure(subject, (leader) => leader.stop(TIMEOUT_MS));
   const kill = await measure(subject, (leader) => leader.kill());
   return { stop: stop.longestMs, kill: kill.longestMs, failed: stop.failed + kill.failed };

@@ -1,54 +1,59 @@
-import { formatReport } from './report.js';
+import { formatReport, type Measured, type Sample } from './report.js';
 
-test('the report compares with the first system and with etcd, and omits what was not measured', () => {
-  const samples = [
-    [100, 200, 400].map((rate) => ({ rate, proxyCpuUs: 30, failed: 0 })),
-    [80, 180, 400].map((rate) => ({ rate, proxyCpuUs: 40, failed: 0 })),
-    [50, 100, 200].map((rate) => ({ rate, failed: 1 })),
-  ];
+const rounds = (rates: number[], more: Partial<Sample> = {}): Sample[] =>
+  rates.map((rate) => ({ rate, cpuUs: 50, failed: 0, ...more }));
 
-  expect(formatReport(['old', 'new', 'etcd'], samples).replaceAll(/ +/g, ' ').split('\n')).toEqual([
-    '| | old | new | etcd |',
-    '| --- | --- | --- | --- |',
-    '| requests per second | 200 | 180 | 100 |',
-    '| multiple of old | | 0.90 (0.85 to 0.95) | 0.50 (0.50 to 0.50) |',
-    '| multiple of etcd | 2.00 (2.00 to 2.00) | 1.80 (1.70 to 1.90) | |',
-    '| proxy | 30.0 | 40.0 | |',
-    '| failed requests | 0 | 0 | 3 |',
+const measured = (
+  name: string,
+  samples: Record<string, Sample[]>,
+  hasColdStart = true,
+): Measured => ({
+  row: { name, title: 'work' },
+  samples: new Map(Object.entries(samples)),
+  hasColdStart,
+});
+
+const linesOf = (rows: Measured[], showsDetails = false): string[] =>
+  formatReport(rows, showsDetails).replaceAll(/ +/g, ' ').split('\n');
+
+test('the report has multiples of etcd, cold and warm apart, their means over the served rows, and the failures', () => {
+  const put = measured('put', {
+    '.': rounds([800, 1_600], { coldRate: 100, isSteady: false }),
+    etcd: rounds([100, 200], { coldRate: 100, failed: 1 }),
+    consul: rounds([50, 100]),
+  });
+  const get = measured('get', {
+    '.': rounds([40, 60], { coldRate: 25 }),
+    etcd: rounds([100, 100], { coldRate: 100 }),
+  });
+
+  expect(linesOf([put, get])).toEqual([
+    '| row | work | figure | . | etcd | consul | . / etcd | consul / etcd |',
+    '| --- | --- | --- | --: | --: | --: | --: | --: |',
+    '| `put` | work | per second | 1,200+ (100) | 150 (100) | 75.0 | 8.00 (8.00 to 8.00) | 0.50 (0.50 to 0.50) |',
+    '| | | failed requests | 0 | 2 | 0 | | |',
+    '| `get` | work | per second | 50.0 (25.0) | 100 (100) | | 0.50 (0.45 to 0.55) | |',
+    '| | **geometric mean** | | | | | 2.00 | |',
+    '| | **median** | | | | | 4.25 | |',
+    '| | **geometric mean, cold** | | | | | 0.50 | |',
   ]);
 });
 
-test('the report also compares with etcd behind its own proxy', () => {
-  const samples = [300, 200, 100].map((rate) => [{ rate, failed: 0 }]);
-
-  expect(formatReport(['.', 'etcd', 'grpc-proxy'], samples).replaceAll(/ +/g, ' ')).toContain(
-    '| multiple of grpc-proxy | 3.00 (3.00 to 3.00) | 2.00 (2.00 to 2.00) | |',
+test('without etcd, the first system is the baseline, and a used cluster has no cold rate', () => {
+  const row = measured(
+    'put',
+    { old: rounds([100], { coldRate: 1 }), new: rounds([200], { cpuUs: 25 }) },
+    false,
   );
-});
-
-test('the report shows the cold rate without a ratio, because it is not measured in turns', () => {
-  const samples = [60, 90].map((coldRate) => [{ coldRate, failed: 0 }]);
-
-  expect(formatReport(['.', 'etcd'], samples).replaceAll(/ +/g, ' ').split('\n')).toEqual([
-    '| | . | etcd |',
-    '| --- | --- | --- |',
-    '| the same, at the start of the warm-up | 60.0 | 90.0 |',
-    '| failed requests | 0 | 0 |',
+  expect(linesOf([row], true).slice(2)).toEqual([
+    '| `put` | work | per second | 100 | 200 | 2.00 (2.00 to 2.00) |',
+    '| | | processor time per request, µs | 50.0 | 25.0 | 0.50 (0.50 to 0.50) |',
   ]);
 });
 
-test('the report shows the worst wait and each round, because a median hides a rare pause', () => {
-  const samples = [
-    [120, 4_000, 110].map((killWaitMs) => ({ killWaitMs, failed: 0 })),
-    [{ failed: 0 }],
-  ];
-
-  expect(formatReport(['.', 'etcd'], samples).replaceAll(/ +/g, ' ').split('\n')).toEqual([
-    '| | . | etcd |',
-    '| --- | --- | --- |',
-    '| longest wait after SIGKILL, ms | 120 | |',
-    '| worst | 4,000 | |',
-    '| each round | 120 4000 110 | |',
-    '| failed requests | 0 | 0 |',
-  ]);
+test('a wait has its range, because a median hides a rare pause', () => {
+  const waits = [120, 4_000, 110].map((killWaitMs) => ({ killWaitMs, failed: 0 }));
+  expect(linesOf([measured('replay', { '.': waits })]).at(-1)).toBe(
+    '| `replay` | work | longest wait after SIGKILL, ms | 120 (110 to 4,000) |',
+  );
 });

@@ -8,17 +8,17 @@ import { ClusterProcess, type Cluster } from '#tools/cluster/index.js';
 import { choosePort } from '#tools/cluster/ports.js';
 import { buildCommit } from './builds.js';
 import type { HttpApi } from './callers.js';
-import type { Case } from './cases.js';
 import { startConsul } from './consul.js';
 import { EtcdCluster, untilItAnswers } from './etcd/etcd-cluster.js';
 import { proxyFor } from './etcd/etcd-proxy.js';
 import { sumOfMetric } from './metrics.js';
+import type { Row } from './row.js';
 import type { System } from './system.js';
 
 /** Starts a system with its data and logs in `directory`. */
 export type StartSystem = (directory: string, options?: StartOptions) => Promise<System>;
 
-interface StartOptions {
+export interface StartOptions {
   /** Settings for Relevo's nodes. */
   readonly defaults?: Settings;
   /** All connections use TLS. Only a system that `hasTls` can do that. etcd may then not be ready yet. */
@@ -34,15 +34,15 @@ const ETCD = /^etcd(?::(\d+)\/(\d+))?$/;
 /** etcd's defaults are 100 and 1,000 ms. They would decide its pause, and they are easy to change. */
 const TUNED_ETCD = ['etcd:30/150', 'etcd:10/50'];
 
-/** It runs only in the rows `http-*` of the table. */
+/** It runs only in the rows `http-*`. */
 export const CONSUL = 'consul';
 
 /** Whether the system is etcd without a process of Relevo. */
 export const isOnlyEtcd = (name: string): boolean => ETCD.test(name) || name === 'grpc-proxy';
 
-/** Returns the systems that a case compares. In a failover, etcd also runs with short timeouts. */
-export function systemsOf({ fault }: Pick<Case, 'fault'>, names: readonly string[]): string[] {
-  const addsTuned = (fault === 'kill' || fault === 'freeze') && names.includes('etcd');
+/** Returns the systems that a row compares. In a failover, etcd also runs with short timeouts. */
+export function systemsOf({ scenario }: Pick<Row, 'scenario'>, names: readonly string[]): string[] {
+  const addsTuned = (scenario === 'kill' || scenario === 'freeze') && names.includes('etcd');
   return [...new Set([...names, ...(addsTuned ? TUNED_ETCD : [])])];
 }
 

@@ -129,7 +129,11 @@ const BESIDE_ETCD = [
     ),
   ),
   needing(API_SERVER, program('etcd-move', `--mib 128 --kubernetes ${API_SERVER}`)),
-  stage('bench', `${SHORT_BENCH} --cases event`, `${SHORT_BENCH} --cases node-get --delay 1`),
+  stage(
+    'bench',
+    `${SHORT_BENCH} --rows watch-event`,
+    `${SHORT_BENCH} --rows library-get --delay 1`,
+  ),
 ];
 
 const FAULTS = [

@@ -1,32 +1,7 @@
-/** The rows of `--table`: each feature, through each interface that users call. */
-import type { Load } from '../callers.js';
-import type { Content } from '../values.js';
-
-export interface Row {
-  readonly name: string;
-  readonly title: string;
-  readonly load: Load;
-  /** A Node program makes the calls, with our library or with `etcd3`. Default: the load generator in Go. */
-  readonly isNodeProgram?: true;
-  /** What the kind `command` runs, for each of the two programs. */
-  readonly commands?: Readonly<Record<'relevo' | 'etcdctl', Command>>;
-  /**
-   * `secure` has TLS and logins, and `new` is started for each turn. Default: a warm cluster without TLS.
-   * In `http` and `secure-http`, each system gets the load through its own API for HTTP.
-   */
-  readonly cluster?: 'secure' | 'new' | 'http' | 'secure-http';
-  /** etcd's own proxy does not serve this. */
-  readonly skipsGrpcProxy?: true;
-}
-
-export const isOverHttp = ({ cluster }: Row): boolean =>
-  cluster === 'http' || cluster === 'secure-http';
-
-interface Command {
-  /** The arguments, with spaces between them. `{file}` is a path on the disk of the clusters. */
-  readonly line: string;
-  readonly input?: string;
-}
+/** The light rows: each feature, through each interface that users call. */
+import type { Load } from './callers.js';
+import type { Command, Row } from './row.js';
+import type { Content } from './values.js';
 
 /** What the store holds: the number of keys, and the size and kind of their values. */
 type Data = readonly [keys: number, valueBytes: number, content: Content];
@@ -197,7 +172,7 @@ function toRow(group: string, [name, title, kind, data, callers]: Cells): Row {
   };
 }
 
-export const ROWS: readonly Row[] = [
+export const FEATURE_ROWS: readonly Row[] = [
   ...ETCD_API.map((cells) => toRow('Go', cells)),
   ...KEEP_ALIVES.map((cells): Row => ({ ...toRow('Go', cells), skipsGrpcProxy: true })),
   ...GATEWAY.map((cells): Row => ({ ...toRow('gateway', cells), skipsGrpcProxy: true })),
@@ -206,40 +181,45 @@ export const ROWS: readonly Row[] = [
     ...toRow('command', [name, title, 'command', data, 1]),
     commands: { relevo, etcdctl },
   })),
-  ...SECURE.map((cells): Row => ({ ...toRow('TLS and logins', cells), cluster: 'secure' })),
-  ...HTTP.map((cells): Row => ({ ...toRow('HTTP', cells), cluster: 'http' })),
-  {
-    name: 'http-polls',
-    title: 'HTTP: 1 s / time from a put to the answers of 1,000 long polls',
-    load: POLLS,
-    cluster: 'http',
-  },
-  {
-    name: 'http-polls-hosts',
-    title: 'HTTP: the same, if each poll has an address of its own',
-    load: { ...POLLS, clients: POLLS.keys },
-    cluster: 'http',
-  },
-  ...SECURE_HTTP.map((cells): Row => ({
-    ...toRow('HTTP, TLS and a password', cells),
-    cluster: 'secure-http',
-  })),
-  {
-    name: 'http-secure-get-h2',
-    title: 'HTTP/2, TLS and a password: get 100 bytes, 50 callers',
-    load: { kind: 'get', keys: 1_000, valueBytes: 100, content: 'text', callers: 50, http2: true },
-    cluster: 'secure-http',
-  },
+  ...SECURE.map((cells): Row => ({ ...toRow('TLS and logins', cells), isSecure: true })),
   {
     name: 'new-put',
     title: 'new cluster: ten puts and gets a second, 1 s / time of a put',
     load: { kind: 'putAfterGet', ...ORDINARY },
-    cluster: 'new',
+    scenario: 'new-cluster',
   },
   {
     name: 'new-get',
     title: 'new cluster: ten puts and gets a second, 1 s / time of a get',
     load: { kind: 'getAfterPut', ...ORDINARY },
-    cluster: 'new',
+    scenario: 'new-cluster',
+  },
+];
+
+export const HTTP_ROWS: readonly Row[] = [
+  ...HTTP.map((cells): Row => ({ ...toRow('HTTP', cells), isOverHttp: true })),
+  {
+    name: 'http-polls',
+    title: 'HTTP: 1 s / time from a put to the answers of 1,000 long polls',
+    load: POLLS,
+    isOverHttp: true,
+  },
+  {
+    name: 'http-polls-hosts',
+    title: 'HTTP: the same, if each poll has an address of its own',
+    load: { ...POLLS, clients: POLLS.keys },
+    isOverHttp: true,
+  },
+  ...SECURE_HTTP.map((cells): Row => ({
+    ...toRow('HTTP, TLS and a password', cells),
+    isOverHttp: true,
+    isSecure: true,
+  })),
+  {
+    name: 'http-secure-get-h2',
+    title: 'HTTP/2, TLS and a password: get 100 bytes, 50 callers',
+    load: { kind: 'get', keys: 1_000, valueBytes: 100, content: 'text', callers: 50, http2: true },
+    isOverHttp: true,
+    isSecure: true,
   },
 ];

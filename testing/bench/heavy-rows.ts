@@ -1,19 +1,5 @@
-/** The cases of the benchmark. */
-import type { Load } from './callers.js';
-
-export interface Case {
-  readonly name: string;
-  readonly title: string;
-  readonly load: Load;
-  /** A Node program makes the calls, with our library or with `etcd3`. Default: etcd's Go client. */
-  readonly isNodeProgram?: true;
-  /** Each turn injects this fault, and measures the pause instead of a rate. */
-  readonly fault?: 'kill' | 'freeze' | 'restart';
-  /** `replay.ts` measures this case. The load only describes the keys that fill the log. */
-  readonly isReplay?: true;
-  /** The length of a turn, if the usual one is too short. */
-  readonly seconds?: number;
-}
+/** The rows with faults, much data or mixed loads. They never share their clusters. */
+import type { Row } from './row.js';
 
 const KIB = 1024;
 const SMALL = { keys: 10_000, valueBytes: 100 };
@@ -24,57 +10,30 @@ const LEASES = { keys: 100_000, valueBytes: 0 };
 /** A light load with few keys to prepare, because the failure detector waits longer after an overload. */
 const STEADY_PUTS = { kind: 'put', keys: 10, valueBytes: 100, intervalMs: 5, timeoutMs: 3_000 };
 
-export const DEFAULT_CASES = 'kill,put1,get1,put,get,node-put,node-get';
-
-export const CASES: readonly Case[] = [
+export const HEAVY_ROWS: readonly Row[] = [
   {
     name: 'kill',
     title: 'kill -9 of the leader, at 200 puts a second',
     load: STEADY_PUTS,
-    fault: 'kill',
+    scenario: 'kill',
   },
   {
     name: 'freeze',
     title: 'the leader is frozen, at 200 puts a second',
     load: STEADY_PUTS,
-    fault: 'freeze',
+    scenario: 'freeze',
   },
   {
     name: 'freeze-get',
     title: 'the leader is frozen, at 200 gets a second',
     load: { ...STEADY_PUTS, kind: 'get' },
-    fault: 'freeze',
+    scenario: 'freeze',
   },
   {
     name: 'replay',
     title: 'the leader ends while a follower replays 80,000 transactions, 1 caller',
     load: { kind: 'put', ...SMALL, keys: 5_000, callers: 1 },
-    isReplay: true,
-  },
-  {
-    name: 'put1',
-    title: 'put of 100 bytes, 1 caller',
-    load: { kind: 'put', ...SMALL, callers: 1 },
-  },
-  {
-    name: 'get1',
-    title: 'get of 100 bytes, 1 caller',
-    load: { kind: 'get', ...SMALL, callers: 1 },
-  },
-  {
-    name: 'event',
-    title: 'put, and wait for the event',
-    load: { kind: 'events', ...SMALL, keys: 1, callers: 1 },
-  },
-  {
-    name: 'put',
-    title: 'put of 100 bytes, 100 callers',
-    load: { kind: 'put', ...SMALL, callers: 100 },
-  },
-  {
-    name: 'get',
-    title: 'get of 100 bytes, 100 callers',
-    load: { kind: 'get', ...SMALL, callers: 100 },
+    scenario: 'replay',
   },
   {
     name: 'mostly-get1',
@@ -102,55 +61,43 @@ export const CASES: readonly Case[] = [
     load: { kind: 'stm', ...SMALL, keys: 100, callers: 8 },
   },
   {
-    name: 'node-put1',
-    title: 'put of 100 bytes from a Node program, 1 caller',
-    load: { kind: 'put', ...SMALL, callers: 1 },
-    isNodeProgram: true,
-  },
-  {
-    name: 'node-get1',
+    name: 'library-get1',
     title: 'get of 100 bytes from a Node program, 1 caller',
     load: { kind: 'get', ...SMALL, callers: 1 },
     isNodeProgram: true,
   },
   {
-    name: 'node-put',
+    name: 'library-put100',
     title: 'put of 100 bytes from a Node program, 100 callers',
     load: { kind: 'put', ...SMALL, callers: 100 },
     isNodeProgram: true,
   },
   {
-    name: 'node-get',
-    title: 'get of 100 bytes from a Node program, 100 callers',
-    load: { kind: 'get', ...SMALL, callers: 100 },
-    isNodeProgram: true,
-  },
-  {
-    name: 'node-ttl',
+    name: 'library-ttl100',
     title: 'put of 100 bytes with a time to live from a Node program, 100 callers',
     load: { kind: 'ttl', ...SMALL, callers: 100 },
     isNodeProgram: true,
   },
   {
-    name: 'node-hot',
+    name: 'library-hot',
     title: 'put of one key from a Node program, 50 callers',
     load: { kind: 'put', ...HOT_KEY },
     isNodeProgram: true,
   },
   {
-    name: 'node-counter',
+    name: 'library-hot-counter',
     title: 'increment of one key from a Node program, 50 callers',
     load: { kind: 'increment', ...HOT_KEY },
     isNodeProgram: true,
   },
   {
-    name: 'node-hot50',
+    name: 'library-hot50',
     title: 'put of one key from 50 clients in Node',
     load: { kind: 'put', ...HOT_KEY, clients: 50 },
     isNodeProgram: true,
   },
   {
-    name: 'node-counter50',
+    name: 'library-counter50',
     title: 'increment of one key from 50 clients in Node',
     load: { kind: 'increment', ...HOT_KEY, clients: 50 },
     isNodeProgram: true,
@@ -177,7 +124,7 @@ export const CASES: readonly Case[] = [
   },
   {
     name: 'idle',
-    title: 'one put a second',
+    title: 'one put a second, 1 s / time of a put',
     load: { kind: 'put', ...SMALL, keys: 1, intervalMs: 1_000, timeoutMs: 30_000 },
     seconds: 10,
   },
@@ -185,7 +132,7 @@ export const CASES: readonly Case[] = [
     name: 'restart',
     title: 'restart of all nodes with 250,000 values of 2 KiB',
     load: { kind: 'get', ...OBJECTS, keys: 250_000, callers: 1 },
-    fault: 'restart',
+    scenario: 'restart',
   },
   {
     name: 'put-large',
@@ -213,12 +160,12 @@ export const CASES: readonly Case[] = [
     load: { kind: 'stream', keys: 12_000, valueBytes: 10_000, callers: 1 },
   },
   {
-    name: 'renew',
+    name: 'renew-many',
     title: '1,000 keep-alives on a stream, 100,000 leases',
     load: { kind: 'renew', ...LEASES, callers: 3 },
   },
   {
-    name: 'renew-once',
+    name: 'renew-once-many',
     title: 'keep-alive on a new stream, 100,000 leases',
     load: { kind: 'renewOnce', ...LEASES, callers: 100 },
   },

@@ -36,6 +36,12 @@ export const HEAVY_ROWS: readonly Row[] = [
     scenario: 'replay',
   },
   {
+    name: 'rollout',
+    title: 'three replicas take a new setting in turn, under requests',
+    load: { kind: 'put', keys: 1, valueBytes: 1, callers: 1 },
+    scenario: 'rollout',
+  },
+  {
     name: 'mostly-get1',
     title: '95 % gets and 5 % puts, 1 caller',
     load: { kind: 'get95', ...SMALL, callers: 1 },

@@ -52,6 +52,7 @@ async function measureRow(
     name,
     system,
     callers: startCallers(row, system, plan),
+    cleanups: [],
   }));
   try {
     const turns: Turn[] = [];
@@ -63,7 +64,10 @@ async function measureRow(
       cause,
     });
   } finally {
-    for (const { callers } of subjects) callers.stop();
+    for (const { callers, cleanups } of subjects) {
+      callers.stop();
+      for (const cleanup of cleanups.toReversed()) await cleanup();
+    }
   }
 }
 

@@ -11,7 +11,7 @@ import { until, type ClusterProcess } from '#tools/cluster/index.js';
 import type { Load } from './callers.js';
 import type { Sample } from './report.js';
 import type { Row } from './row.js';
-import type { Plan } from './subject.js';
+import type { Plan, Subject as RunningSystem } from './subject.js';
 import type { System } from './system.js';
 import { findLeader, TIMEOUT_MS, waitUntilIdle } from './usage.js';
 
@@ -52,26 +52,19 @@ const POLL_MS = 200;
 
 /** Runs the controls, and fills the log. Each turn reports one of the controls too. */
 export async function prepareReplay(
-  { system }: { readonly system: System },
+  { system, cleanups }: RunningSystem,
   { load }: Row,
   { rounds }: Plan,
 ): Promise<() => Promise<Sample>> {
-  const withClient = async <Result>(
-    work: (subject: Subject) => Promise<Result>,
-  ): Promise<Result> => {
-    const client = await system.connect?.();
-    if (client === undefined) throw new Error("the replay needs Relevo's nodes");
-    return work({ system, client }).finally(() => client.close());
-  };
+  const client = await system.connect?.();
+  if (client === undefined) throw new Error("the replay needs Relevo's nodes");
+  cleanups.push(() => client.close());
+  const subject = { system, client };
   const controls: Signals[] = [];
-  await withClient(async (subject) => {
-    while (controls.length < rounds) controls.push(await measureSignals(subject, measureControl));
-    await fill(subject, load);
-  });
+  while (controls.length < rounds) controls.push(await measureSignals(subject, measureControl));
+  await fill(subject, load);
   return async () => {
-    const { stop, kill, failed } = await withClient((subject) =>
-      measureSignals(subject, measureDuringReplay),
-    );
+    const { stop, kill, failed } = await measureSignals(subject, measureDuringReplay);
     const control = controls.shift();
     return {
       stopWaitMs: stop,

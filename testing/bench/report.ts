@@ -17,6 +17,7 @@ const FIGURES = {
   stopControlMs: { label: 'the same with two ready followers', isWait: true },
   killWaitMs: { label: 'longest wait after SIGKILL, ms', isWait: true },
   killControlMs: { label: 'the same with two ready followers', isWait: true },
+  rolloutSeconds: { label: 'time until all have it, s', isWait: true },
   listRate: { label: 'lists per second' },
   p99Ms: { label: 'p99, ms', isDetail: true },
   listP99Ms: { label: 'p99 of the lists, ms', isDetail: true },

@@ -6,7 +6,7 @@ export interface Row {
   readonly title: string;
   readonly load: Load;
   /** What a turn does. Default: it runs the load, and measures the rate. */
-  readonly scenario?: 'new-cluster' | 'kill' | 'freeze' | 'restart' | 'replay';
+  readonly scenario?: 'new-cluster' | 'kill' | 'freeze' | 'restart' | 'replay' | 'rollout';
   /** A Node program makes the calls, with our library or with `etcd3`. Default: the load generator in Go. */
   readonly isNodeProgram?: true;
   /** What the kind `command` runs, for each of the two programs. */

@@ -5,6 +5,7 @@ import type { Callers, LoadResult } from './callers.js';
 import { answers } from './etcd/etcd-cluster.js';
 import { NO_SNAPSHOTS, prepareReplay } from './replay.js';
 import type { Sample } from './report.js';
+import { prepareRollout } from './rollout.js';
 import type { Row } from './row.js';
 import { startCallers, startSystem, type Plan, type Subject } from './subject.js';
 import type { System } from './system.js';
@@ -44,6 +45,7 @@ const SCENARIOS: Readonly<Record<NonNullable<Row['scenario']> | 'load', Scenario
   freeze: afterWarmUp(({ system, callers }) => measureFailover(system, callers, 'freeze')),
   restart: afterWarmUp(({ system }) => measureRestart(system)),
   replay: { defaults: NO_SNAPSHOTS, needsNodes: true, prepare: prepareReplay },
+  rollout: { needsNodes: true, prepare: prepareRollout },
   'new-cluster': {
     prepare: ({ name }, row, plan) => Promise.resolve(() => measureNewCluster(name, row, plan)),
   },

@@ -23,6 +23,8 @@ export interface Subject {
   readonly name: string;
   readonly system: System;
   readonly callers: Callers;
+  /** These run after the last turn, the newest first. */
+  readonly cleanups: (() => Promise<unknown>)[];
 }
 
 export async function startSystem(
@@ -50,7 +52,7 @@ export function startCallers(row: Row, system: System, plan: Plan): Callers {
   return new Callers(program, access, { ...load, command, input });
 }
 
-const commandOf = (build: string): CommandLine => [
+export const commandOf = (build: string): CommandLine => [
   process.execPath,
   join(build, 'services/client/bin/relevo.js'),
 ];

@@ -68,7 +68,8 @@ export const backups: Target<Uint8Array> = {
   ),
   take(bytes) {
     const backup = read(bytes, Infinity);
-    const parted = read(bytes, 1 + (bytes.length % 37));
+    // The reader copies an unfinished line for each part, so a long input gets longer parts.
+    const parted = read(bytes, 1 + (bytes.length % 37) + Math.floor(bytes.length ** 2 / 2 ** 23));
     if (typeof backup === 'string') {
       checkMessage(backup);
       holds(

@@ -60,3 +60,25 @@ test('changed lines beyond the limit are counted', () => {
   expect(print(before, after)).toHaveLength(30);
   expect(compareValues(before, after)).toMatchObject({ omittedChanges: 170 });
 });
+
+describe('a change in the middle of a long line is shown', () => {
+  const half = Array.from({ length: 1_000 }, (_, at) => at.toString(36)).join('');
+  const marks = (before: string, after: string): string => {
+    const difference = compareValues(before, after);
+    const parts = 'lines' in difference ? difference.lines.flatMap((line) => line.parts) : [];
+    return parts.flatMap(({ text, isChanged }) => (isChanged ? text : [])).join(' ');
+  };
+
+  test.each([
+    ['an insertion that moves all later words', half + half, `${half}NEW${half}`],
+    ['below an added line', `${half} old ${half}`, `first\n${half} NEW ${half}`],
+    ['in a large value', half.repeat(100), `${half.repeat(50)}NEW${half.repeat(50)}`],
+  ])('%s', (_, before, after) => {
+    expect(marks(before, after)).toContain('NEW');
+  });
+
+  test('an emoji stays whole', () => {
+    const around = (emoji: string) => fromText(half.repeat(50) + emoji + half.repeat(50));
+    expect(marks(around('😀'), around('😁'))).toBe('😀 😁');
+  });
+});

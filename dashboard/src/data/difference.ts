@@ -14,6 +14,7 @@ const WORD_EDITS_MAX = 40;
 const CHANGED_LINES_MAX = 30;
 /** A long part of a line keeps this many characters at each end. */
 const PART_END_LENGTH = 60;
+const PART_LENGTH_MAX = 3 * PART_END_LENGTH;
 const DUMP_LINE_BYTES = 8;
 /** Matches a word or another character. It divides long words, so that a change inside base64 shows too. */
 const WORD = new RegExp(String.raw`${EMOJI}|[\p{L}\p{M}\p{N}\u200c\u200d]{1,32}|.`, 'gsu');
@@ -27,7 +28,9 @@ export interface Line {
 }
 
 export type Difference =
-  | { readonly kind: 'equal' | 'white-space' | 'too-large' }
+  | { readonly kind: 'equal' | 'white-space' }
+  /** The lines show only where the values begin and end to differ. */
+  | { readonly kind: 'too-large'; readonly lines: readonly Line[] }
   | { readonly kind: 'lines'; readonly lines: readonly Line[]; readonly omittedChanges: number };
 
 interface ComparedLine {
@@ -35,15 +38,17 @@ interface ComparedLine {
   readonly text: string;
   /** The line that this one replaces, or that replaces it. */
   readonly counterpart?: string | undefined;
+  /** All lines on the other side of this change. */
+  readonly others?: readonly string[];
 }
 
 /** Returns the first changed lines with their context, or the reason why there are no lines to show. */
 export function compareValues(before: Bytes, after: Bytes): Difference {
   if (before === after) return { kind: 'equal' };
-  if (Math.max(before.length, after.length) > VALUE_BYTES_MAX) return { kind: 'too-large' };
 
-  const all = compareLines(before, after);
-  if (all === null) return { kind: 'too-large' };
+  const isSmall = Math.max(before.length, after.length) <= VALUE_BYTES_MAX;
+  const all = isSmall ? compareLines(before, after) : null;
+  if (all === null) return { kind: 'too-large', lines: compareWhole(before, after) };
   const changed = all.flatMap(({ kind }, index) => (kind === 'context' ? [] : index));
   if (changed.length === 0) return { kind: 'white-space' };
 
@@ -55,6 +60,19 @@ export function compareValues(before: Bytes, after: Bytes): Difference {
     return { kind: line.kind, parts: compareWords(line), followsGap };
   });
   return { kind: 'lines', lines, omittedChanges: changed.length - first.length };
+}
+
+/** Compares two values as one line each. Of binary values, it takes the first row that differs. */
+function compareWhole(before: Bytes, after: Bytes): readonly Line[] {
+  const isBinary = [before, after].some((value) => detectFormats(value)[0] === 'hex');
+  const row = Math.floor(measureEqualEnds(before, after).head / DUMP_LINE_BYTES);
+  const [removed = '', added = ''] = [before, after].map((value) =>
+    isBinary ? dumpLine(value, row, DUMP_LINE_BYTES) : (toText(value) ?? ''),
+  );
+  return [
+    { kind: 'removed', parts: compareEnds(removed, added), followsGap: false },
+    { kind: 'added', parts: compareEnds(added, removed), followsGap: false },
+  ];
 }
 
 /** Returns null if too many lines differ. Each removed line is followed by the line that replaces it. */
@@ -94,8 +112,10 @@ function pairLines(removed: readonly string[], added: readonly string[]): Compar
   const lines: ComparedLine[] = [];
   for (let index = 0; index < Math.max(removed.length, added.length); index += 1) {
     const [before, after] = [removed[index], added[index]];
-    if (before !== undefined) lines.push({ kind: 'removed', text: before, counterpart: after });
-    if (after !== undefined) lines.push({ kind: 'added', text: after, counterpart: before });
+    if (before !== undefined)
+      lines.push({ kind: 'removed', text: before, counterpart: after, others: added });
+    if (after !== undefined)
+      lines.push({ kind: 'added', text: after, counterpart: before, others: removed });
   }
   return lines;
 }
@@ -114,23 +134,57 @@ function findContext(lines: readonly ComparedLine[], index: number): number[] {
   return context.filter((at) => lines[at]?.kind === 'context');
 }
 
-function compareWords({ text, counterpart }: ComparedLine): Line['parts'] {
-  const whole = [{ text: formatPart(text), isChanged: false }];
-  if (counterpart === undefined) return whole;
+/** A long line is shortened around its changes. Compared with an unrelated line, it would lose the place that matters. */
+function chooseCounterpart({ text, counterpart, others = [] }: ComparedLine): string | undefined {
+  if (text.length <= PART_LENGTH_MAX) return counterpart;
+  const likeness = (other: string): number => {
+    const { head, tail } = measureEqualEnds(text, other);
+    return head + tail;
+  };
+  return others.reduce<string | undefined>(
+    (best, other) => (likeness(other) > likeness(best ?? '') ? other : best),
+    counterpart,
+  );
+}
+
+function compareWords(line: ComparedLine): Line['parts'] {
+  const { text } = line;
+  const counterpart = chooseCounterpart(line);
+  if (counterpart === undefined) return [{ text: formatPart(text), isChanged: false }];
 
   const blocks = diffArrays(counterpart.match(WORD) ?? [], text.match(WORD) ?? [], {
     maxEditLength: WORD_EDITS_MAX,
   });
-  if (blocks === undefined) return whole;
+  if (blocks === undefined) return compareEnds(text, counterpart);
   return blocks
     .filter(({ removed }) => !removed)
     .map(({ added, value }) => ({ text: formatPart(value.join(''), added), isChanged: added }));
 }
 
+/** Marks all from the first to the last character that differs. */
+function compareEnds(text: string, other: string): Line['parts'] {
+  const { head, tail } = measureEqualEnds(text, other);
+  const isInsidePair = (at: number): boolean => /[\udc00-\udfff]/.test(text.charAt(at));
+  const from = head - Number(isInsidePair(head));
+  const to = text.length - tail + Number(isInsidePair(text.length - tail));
+  return [text.slice(0, from), text.slice(from, to), text.slice(to)]
+    .map((part, at) => ({ text: formatPart(part, at === 1), isChanged: at === 1 }))
+    .filter((part) => part.text !== '');
+}
+
+/** The lengths of the equal beginning and of the equal end. They do not overlap. */
+function measureEqualEnds(one: string, other: string): { head: number; tail: number } {
+  const length = Math.min(one.length, other.length);
+  let [head, tail] = [0, 0];
+  while (head < length && one[head] === other[head]) head += 1;
+  while (head + tail < length && one.at(-1 - tail) === other.at(-1 - tail)) tail += 1;
+  return { head, tail };
+}
+
 function formatPart(text: string, isChanged = false): string {
   // If one kind of space replaces another, only the escape shows the change.
   const escape = isChanged && text.trim() === '' ? escapeInvisible : escapeHidden;
-  if (text.length <= 3 * PART_END_LENGTH) return escape(text);
+  if (text.length <= PART_LENGTH_MAX) return escape(text);
   const ends = `${text.slice(0, PART_END_LENGTH)} … ${text.slice(-PART_END_LENGTH)}`;
   // The cuts must not leave half of a surrogate pair.
   return escape(ends.replace(/\p{Surrogate}/gu, ''));

@@ -38,6 +38,7 @@ interface RangeResponse {
 interface TxnResponse {
   readonly header: Fields<'revision'>;
   readonly succeeded?: true;
+  readonly responses?: readonly { readonly response_delete_range?: Fields<'deleted'> }[];
 }
 
 /** A write without its guard. Both methods take the guard in the field `compare`, and answer with `succeeded`. */
@@ -244,26 +245,50 @@ export class Etcd implements KeyStore {
   }
 
   /** Resolves with the saved version, or with null if the key differs from `expected` (null for a new key). */
-  async put(
+  put(
     key: Bytes,
     value: Bytes,
     expected: Pair | null,
     lifetime: Lifetime = 'keep',
   ): Promise<Pair | null> {
+    const guard = { target: 'MOD', result: 'EQUAL', mod_revision: expected?.modRevision ?? 0 };
+    return this.#put(guard, key, value, expected, lifetime);
+  }
+
+  /**
+   * Writes over any value, however often it changes. Resolves with null only if the key has got a time limit since
+   * `seen`, or has ended with its limit. The write would then have another lifetime than the user expects.
+   */
+  overwrite(
+    key: Bytes,
+    value: Bytes,
+    seen: Pair | null,
+    lifetime: Lifetime = 'keep',
+  ): Promise<Pair | null> {
+    const guard =
+      (seen?.lease ?? NO_LEASE) === NO_LEASE
+        ? { target: 'LEASE', result: 'EQUAL', lease: NO_LEASE }
+        : { target: 'CREATE', result: 'GREATER', create_revision: 0 };
+    return this.#put(guard, key, value, seen, lifetime);
+  }
+
+  async #put(
+    guard: object,
+    key: Bytes,
+    value: Bytes,
+    expected: Pair | null,
+    lifetime: Lifetime,
+  ): Promise<Pair | null> {
     const fields = { key: btoa(key), value: btoa(value) };
-    const keepsLease = expected !== null && lifetime === 'keep';
+    const keepsLease = expected !== null && expected.lease !== NO_LEASE && lifetime === 'keep';
     const change: Change =
       typeof lifetime === 'object'
         ? ['relevo/kv/modify', { ...fields, ttl_ms: lifetime.ttlMs }]
         : inTransaction({ request_put: { ...fields, ignore_lease: keepsLease } });
-    const revision = await this.#writeIfUnchanged(
-      singleKey(key),
-      'EQUAL',
-      expected?.modRevision ?? 0,
-      change,
-    );
-    if (revision === null) return null;
+    const answer = await this.#write([{ ...rangeFields(singleKey(key)), ...guard }], change);
+    if (answer === null) return null;
 
+    const revision = Number(answer.header.revision);
     const { createRevision = revision, version = 0 } = expected ?? {};
     const lease = keepsLease ? expected.lease : NO_LEASE;
     const saved = {
@@ -278,13 +303,7 @@ export class Etcd implements KeyStore {
     return typeof lifetime === 'object' ? addLease(this, saved).catch(() => saved) : saved;
   }
 
-  /** Resolves with false if the key has changed since the user saw it. */
-  async delete({ key, modRevision }: Pair): Promise<boolean> {
-    const change = inTransaction({ request_delete_range: rangeFields(singleKey(key)) });
-    return (await this.#writeIfUnchanged(singleKey(key), 'EQUAL', modRevision, change)) !== null;
-  }
-
-  /** Counts the keys that `deletePrefix` would delete. Unlike `range`, it rejects if the user may not read them all. */
+  /** Counts the keys that `delete` would delete. Unlike `range`, it rejects if the user may not read them all. */
   count(prefix: Bytes): Promise<RangeResult> {
     return this.#range({ from: prefix, to: endOfPrefix(prefix), limit: COUNT_ONLY });
   }
@@ -295,28 +314,29 @@ export class Etcd implements KeyStore {
     return this.#range({ from: prefix, to: endOfPrefix(prefix), limit }, order);
   }
 
-  /** Resolves with false if a key with the prefix was written after `revision`. */
-  async deletePrefix(prefix: Bytes, revision: number): Promise<boolean> {
-    const range = { from: prefix, to: endOfPrefix(prefix) };
-    const change = inTransaction({ request_delete_range: rangeFields(range) });
-    return (await this.#writeIfUnchanged(range, 'LESS', revision + 1, change)) !== null;
+  /**
+   * Resolves with the number of deleted keys, or with null if a key of the range was created after `seenRevision`.
+   * Without that revision, it deletes whatever is there.
+   */
+  async delete(range: KeyRange, seenRevision: number | null): Promise<number | null> {
+    const fields = rangeFields(range);
+    const guards =
+      seenRevision === null
+        ? []
+        : [{ ...fields, target: 'CREATE', result: 'LESS', create_revision: seenRevision + 1 }];
+    const answer = await this.#write(guards, inTransaction({ request_delete_range: fields }));
+    return answer && Number(answer.responses?.[0]?.response_delete_range?.deleted ?? 0);
   }
 
-  /** Resolves with the store's revision after the change, or with null if the compare fails. */
-  async #writeIfUnchanged(
-    range: KeyRange,
-    result: string,
-    revision: number,
-    [path, fields]: Change,
-  ): Promise<number | null> {
-    const compare = { ...rangeFields(range), target: 'MOD', result, mod_revision: revision };
-    const body = { compare: [compare], ...fields };
+  /** Resolves with null if a guard does not hold. */
+  async #write(guards: readonly object[], [path, fields]: Change): Promise<TxnResponse | null> {
+    const body = { compare: guards, ...fields };
     const answer = await this.#api.json<TxnResponse>(`v3/${path}`, {
       body,
       changes: true,
       timeoutMs: CALL_TIMEOUT_MS,
     });
-    return answer.succeeded ? Number(answer.header.revision) : null;
+    return answer.succeeded ? answer : null;
   }
 
   /** Returns the ids of all leases, in decimal. */

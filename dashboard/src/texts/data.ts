@@ -7,10 +7,6 @@ export const DATA_TEXTS = {
   key: ['clave', 'clé'],
   value: ['valor', 'valeur'],
   'revision {revision}': ['revisión {revision}', 'révision {revision}'],
-  'Nothing was deleted, because somebody has written here meanwhile.': [
-    'No se borró nada, porque alguien ha escrito aquí mientras tanto.',
-    'Rien n’a été supprimé, car quelqu’un a écrit ici entre-temps.',
-  ],
   '{keys} deleted': ['borrado: {keys}', 'supprimé : {keys}'],
   'Delete {keys}?': ['¿Borrar {keys}?', 'Supprimer {keys} ?'],
   'delete {keys}': ['borrar {keys}', 'supprimer {keys}'],
@@ -453,4 +449,28 @@ export const DATA_TEXTS = {
     'los nodos suman {size} MiB de archivos, y el simulador admite {limit} MiB',
     'les nœuds ont ensemble {size} Mio de fichiers, et le simulateur accepte {limit} Mio',
   ],
+  'saving …': ['guardando …', 'enregistrement …'],
+  'restore anyway': ['restaurar de todos modos', 'restaurer quand même'],
+  'A save is on its way, and cannot be taken back.': [
+    'El guardado está en curso y no se puede anular.',
+    'L’enregistrement est en cours et ne peut pas être annulé.',
+  ],
+  'The deletion is on its way, and cannot be taken back.': [
+    'El borrado está en curso y no se puede anular.',
+    'La suppression est en cours et ne peut pas être annulée.',
+  ],
+  'Your save got no answer, so your text may be stored. Close the editor anyway?': [
+    'El guardado no obtuvo respuesta, así que el texto puede estar guardado. ¿Cerrar el editor de todos modos?',
+    'L’enregistrement est resté sans réponse : le texte est peut-être enregistré. Fermer l’éditeur quand même ?',
+  ],
+  'Nothing was deleted, because a key was created here meanwhile. If you confirm again, all new keys are deleted too.':
+    [
+      'No se borró nada, porque se creó una clave aquí mientras tanto. Con otra confirmación se borran también todas las claves nuevas.',
+      'Rien n’a été supprimé, car une clé a été créée ici entre-temps. Une nouvelle confirmation supprime aussi toutes les nouvelles clés.',
+    ],
+  'A running program holds this key, for a lock, an election or a registration. Others may act on the value that you write.':
+    [
+      'Un programa en ejecución tiene esta clave, para un bloqueo, una elección o un registro. Otros pueden actuar según el valor que se escriba.',
+      'Un programme en cours détient cette clé, pour un verrou, une élection ou une inscription. D’autres peuvent agir selon la valeur écrite.',
+    ],
 } as const;

@@ -1,12 +1,12 @@
 /**
- * The dialogs in which the user confirms the deletion of a key, or of all keys with a prefix. The Data view deletes
- * nothing if one of the keys was written after the dialog loaded it.
+ * The dialogs in which the user confirms the deletion of a key, or of all keys with a prefix. The user confirms
+ * keys, and not their values, so a busy key can be deleted. If a key was created meanwhile, the dialog asks once more.
  */
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { endOfPrefix, formatShortKey, type Bytes } from '../../data/bytes.js';
 import type { Etcd } from '../../data/etcd.js';
-import { readLatest, singleKey, type Pair } from '../../data/key-store.js';
+import { readLatest, singleKey, type KeyRange, type Pair } from '../../data/key-store.js';
 import { formatShortValue } from '../../data/value-format.js';
 import { writeCount } from '../../state/data.js';
 import { NO_REFRESH, useReading } from '../../state/reading.js';
@@ -15,8 +15,7 @@ import { t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
 import { Dialog } from '../widgets/dialog.js';
 import { CandidatesWarning, DeletionWarning, endsWithLeaseId, isCandidate } from './locks.js';
-import { ErrorNotice } from './login.js';
-import { Shown } from './shown.js';
+import { ErrorNotice, explainError } from './login.js';
 
 /** A folder with more keys is not searched for locks. */
 const CHECKED_KEYS_MAX = 5_000;
@@ -26,38 +25,37 @@ interface Props {
   readonly onClose: () => void;
 }
 
-/** After an attempt has failed, it shows the key as it is then. The next attempt deletes that version. */
-export function DeleteKey({ etcd, original, onClose }: Props & { original: Pair }) {
-  const [writesBefore] = useState(writeCount.value);
-  const hasTried = writeCount.value !== writesBefore;
-  const reading = useReading({ subject: [writeCount.value], everyMs: NO_REFRESH }, async () => {
-    if (!hasTried) return original;
-    const query = { ...singleKey(original.key), limit: 1, withValues: true } as const;
-    return (await readLatest(etcd, query)).pairs[0] ?? null;
-  });
-  const pair = hasTried ? reading.value : original;
-  const { run, error, isRunning } = useDeletion(() => etcd.delete(pair ?? original), 1, onClose);
+/** `original` is the key when the dialog opened. `current` is the key now, or null if it is gone. */
+export function DeleteKey({
+  etcd,
+  original,
+  current,
+  onClose,
+}: Props & { original: Pair; current: Pair | null }) {
+  const { run, error, isRunning } = useDeletion(etcd, singleKey(original.key), onClose);
   return (
     <Confirmation
       name={original.key}
       count={1}
-      error={pair === null ? null : error}
-      onDelete={pair && !isRunning ? run : null}
+      error={error}
+      isRunning={isRunning}
+      onDelete={current && (() => run(current.modRevision))}
       onClose={onClose}
     >
-      {pair && <DeletionWarning etcd={etcd} pair={pair} />}
-      {hasTried && (
-        <Shown reading={reading}>
-          {(newest) =>
-            newest === null ? (
-              <p>{t('This key does not exist.')}</p>
-            ) : (
-              <p>
-                {t('Its current value:')} <bdi class="mono">{formatShortValue(newest.value)}</bdi>
-              </p>
-            )
-          }
-        </Shown>
+      {current === null ? (
+        <p>{t('This key does not exist.')}</p>
+      ) : (
+        <>
+          <DeletionWarning etcd={etcd} pair={current} />
+          {current.modRevision !== original.modRevision && (
+            <p class="notice warning">
+              <span>
+                {t('Somebody has changed this key since you began.')} {t('Its current value:')}{' '}
+                <bdi class="mono">{formatShortValue(current.value)}</bdi>
+              </span>
+            </p>
+          )}
+        </>
       )}
     </Confirmation>
   );
@@ -107,17 +105,15 @@ export function DeleteFolder({ etcd, prefix, onClose }: Props & { prefix: Bytes 
     inspectFolder(etcd, prefix),
   );
   const { count = null, revision = 0, candidates = 0 } = keyCount.value ?? {};
-  const { run, error, isRunning } = useDeletion(
-    () => etcd.deletePrefix(prefix, revision),
-    count ?? 0,
-    onClose,
-  );
+  const range = { from: prefix, to: endOfPrefix(prefix) };
+  const { run, error, isRunning } = useDeletion(etcd, range, onClose);
   return (
     <Confirmation
       name={prefix}
       count={count}
       error={error ?? keyCount.error}
-      onDelete={count !== null && !isRunning ? run : null}
+      isRunning={isRunning}
+      onDelete={count === null ? null : () => run(revision)}
       onClose={onClose}
     >
       {candidates === null ? (
@@ -140,26 +136,37 @@ async function inspectFolder(etcd: Etcd, prefix: Bytes) {
   return { count, revision, candidates: pairs.filter(isCandidate).length };
 }
 
-/** Runs a deletion and keeps its state. `deleteKeys` resolves with false if a key was written meanwhile. */
-function useDeletion(deleteKeys: () => Promise<boolean>, count: number, onClose: () => void) {
+/** Runs a deletion and keeps its state. `run` gets the revision at which the user has seen the keys. */
+function useDeletion(etcd: Etcd, range: KeyRange, onClose: () => void) {
   const [error, setError] = useState<unknown>(null);
   const [isRunning, setIsRunning] = useState(false);
-  const run = (): void => {
+  const isWarned = useRef(false);
+  const isOpen = useRef(true);
+  useEffect(() => () => void (isOpen.current = false), []);
+
+  const run = async (seenRevision: number): Promise<void> => {
     setIsRunning(true);
-    void deleteKeys()
-      .then((wasDeleted) => {
-        if (!wasDeleted)
-          throw new Error(t('Nothing was deleted, because somebody has written here meanwhile.'));
-        showToast(t('{keys} deleted', { keys: formatKeyCount(count) }));
-        onClose();
-      })
-      .catch(setError)
-      .then(() => {
-        setIsRunning(false);
-        writeCount.value += 1;
-      });
+    setError(null);
+    try {
+      const count = await etcd.delete(range, isWarned.current ? null : seenRevision);
+      if (count === null) {
+        isWarned.current = true;
+        throw new Error(
+          t(
+            'Nothing was deleted, because a key was created here meanwhile. If you confirm again, all new keys are deleted too.',
+          ),
+        );
+      }
+      showToast(t('{keys} deleted', { keys: formatKeyCount(count) }));
+      if (isOpen.current) onClose();
+    } catch (failure) {
+      if (isOpen.current) setError(failure);
+      else showToast(explainError(failure));
+    }
+    setIsRunning(false);
+    writeCount.value += 1;
   };
-  return { run, error, isRunning };
+  return { run: (seenRevision: number) => void run(seenRevision), error, isRunning };
 }
 
 interface ConfirmationProps {
@@ -167,13 +174,15 @@ interface ConfirmationProps {
   /** The number of keys, or null while they are being counted. */
   readonly count: number | null;
   readonly error: unknown;
+  readonly isRunning?: boolean;
   /** Null disables the button. */
   readonly onDelete: (() => void) | null;
   readonly onClose: () => void;
   readonly children?: ComponentChildren;
 }
 
-function Confirmation({ name, count, error, onDelete, onClose, children }: ConfirmationProps) {
+function Confirmation(props: ConfirmationProps) {
+  const { name, count, error, isRunning = false, onDelete, onClose, children } = props;
   const keys = count === null ? '…' : formatKeyCount(count);
   return (
     <Dialog title={t('Delete {keys}?', { keys })} onClose={onClose}>
@@ -182,14 +191,17 @@ function Confirmation({ name, count, error, onDelete, onClose, children }: Confi
       </p>
       <ErrorNotice error={error} />
       {children}
+      {isRunning && (
+        <p role="status">{t('The deletion is on its way, and cannot be taken back.')}</p>
+      )}
       <p class="buttons">
         <button type="button" onClick={onClose}>
-          {t('cancel')}
+          {t(isRunning ? 'close' : 'cancel')}
         </button>
         <button
           type="button"
           class="danger"
-          disabled={onDelete === null}
+          disabled={onDelete === null || isRunning}
           onClick={() => onDelete?.()}
         >
           {t('delete {keys}', { keys })}

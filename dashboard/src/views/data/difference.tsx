@@ -60,7 +60,7 @@ function Comparison({ before, after }: { before: Bytes; after: Bytes }) {
           <p class="note">
             {t('Too much to compare here: {before} before, {after} after.', sizes)}
           </p>
-          <Beginning value={after} />
+          <div class="code difference">{difference.lines.map(renderLine)}</div>
         </>
       );
     }

@@ -42,11 +42,13 @@ interface Props {
   /** If this is set, the field begins with the focus, and with the caret at this position. */
   readonly caret: number | undefined;
   readonly isChanged: boolean;
+  /** A file would discard the text, which a save on its way stores anyway. */
+  readonly isSaving: boolean;
   readonly onChange: (draft: Draft) => void;
   readonly onError: (error: unknown) => void;
 }
 
-export function DraftField({ draft, value, caret, isChanged, onChange, onError }: Props) {
+export function DraftField({ draft, value, caret, isChanged, isSaving, onChange, onError }: Props) {
   const textarea = useRef<HTMLTextAreaElement>(null);
   useLayoutEffect(() => {
     if (caret === undefined) return;
@@ -109,6 +111,7 @@ export function DraftField({ draft, value, caret, isChanged, onChange, onError }
           <input
             class="unseen"
             type="file"
+            disabled={isSaving}
             onChange={({ currentTarget }) => {
               loadFile(currentTarget.files?.[0]).catch(onError);
               // Otherwise the input sends no event if the user chooses the same file again.

@@ -1,7 +1,8 @@
 /**
  * The data browser's form that creates or changes a key. The write is a compare-and-swap, so it never overwrites a
- * change that the user has not seen.
+ * change by surprise. Only "save my value anyway" does.
  */
+import { batch } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import {
@@ -19,13 +20,26 @@ import { singleKey, type Pair } from '../../data/key-store.js';
 import { Refusal } from '../../sources/proxy-api.js';
 import { mayWrite, newKeyPrefix, writeCount, showKey } from '../../state/data.js';
 import { showToast } from '../../state/store.js';
-import { NEW_KEY, setUnsavedEdit, unsavedEdits } from '../../state/unsaved-edits.js';
-import { t } from '../../texts/translations.js';
+import {
+  mayDiscard,
+  NEW_KEY,
+  setUnsavedEdit,
+  unsavedEdits,
+  updateEdit,
+  type Edit,
+} from '../../state/unsaved-edits.js';
+import { t, type Text } from '../../texts/translations.js';
 import { DraftField, toBytes, toDraft } from './draft-field.js';
 import { KEEP, LifetimeField, LifetimeWarning, toLifetime } from './lifetime.js';
+import { isCandidate } from './locks.js';
 import { ErrorNotice, ReadOnlyNote } from './login.js';
 
 const OWN_SAVE_TEXT = 'This key has changed, perhaps by your own save that got no answer.';
+
+const CONFLICT_TEXTS = {
+  new: 'Not saved: this key exists already.',
+  existing: 'Not saved: the key was changed meanwhile.',
+} as const;
 
 type Target =
   | { readonly kind: 'new'; readonly proposedPrefix: Bytes }
@@ -46,10 +60,10 @@ interface Props {
 }
 
 export function Editor({ etcd, target, onClose }: Props) {
-  const [error, setError] = useState<unknown>(null);
-  const [isSaving, setIsSaving] = useState(false);
-  const edit = useEdit(target, isSaving);
-  const { key, value } = edit;
+  const [fileError, setFileError] = useState<unknown>(null);
+  const edit = useEdit(target);
+  const { id, key, value, stored } = edit;
+  const isSaving = stored?.isSaving === true;
   const current = target.kind === 'new' ? null : target.current;
   const lifetime = toLifetime(edit.lifetime, current);
 
@@ -62,43 +76,29 @@ export function Editor({ etcd, target, onClose }: Props) {
     field?.setSelectionRange(field.value.length, field.value.length);
   }, []);
 
-  const close = (): void => {
-    setUnsavedEdit(edit.id, null);
+  const cancel = (): void => {
+    if (!mayDiscard(stored ? [stored] : [])) return;
+    setUnsavedEdit(id, null);
     onClose();
   };
-  const cancel = (): void => {
-    if (!edit.isChanged || confirm(t('Discard your changes?'))) close();
-  };
 
-  const onSaved = (saved: Pair): void => {
-    showToast(t('saved'));
-    if (edit.hasNewerInput()) {
-      continueFrom(saved, edit.id);
-    } else {
-      close();
+  // A save that succeeds ends the edit. It may have begun in an earlier form, which the user has left.
+  const wasSaving = useRef(false);
+  useLayoutEffect(() => {
+    if (wasSaving.current && stored === undefined) {
+      onClose();
       showKey(key);
     }
-  };
+    wasSaving.current = isSaving;
+  }, [isSaving]);
 
-  /** Writes if the key is still `expected`. With null, the key must not exist. */
-  const save = async (expected: Pair | null): Promise<void> => {
+  /** `seen` is the key as the user knows it, or null if it does not exist. */
+  const save = (write: Etcd['put'], seen: Pair | null): void => {
     if (value === null || lifetime === null) return;
-    setIsSaving(true);
-    setError(null);
-
-    try {
-      const saved = await etcd.put(key, value, expected, lifetime);
-      if (saved !== null) onSaved(saved);
-      else if (edit.isInDoubt) setError(t(OWN_SAVE_TEXT));
-      else if (target.kind === 'new') setError(t('Not saved: this key exists already.'));
-      else setError(t('Not saved: the key was changed meanwhile.'));
-    } catch (failure) {
-      setError(failure);
-      if (!(failure instanceof Refusal)) edit.setDoubt({ key, original: edit.original });
-    }
-
-    setIsSaving(false);
-    writeCount.value += 1;
+    setFileError(null);
+    const conflictText = edit.isInDoubt ? OWN_SAVE_TEXT : CONFLICT_TEXTS[target.kind];
+    const sent = { ...stored, ...edit.typed };
+    void followSave({ id, key, sent, conflictText }, write(key, value, seen, lifetime));
   };
 
   const isForbidden = key !== '' && !mayWrite(singleKey(key));
@@ -115,7 +115,7 @@ export function Editor({ etcd, target, onClose }: Props) {
       class="editor"
       onSubmit={(event) => {
         event.preventDefault();
-        if (canSave) void save(edit.original);
+        if (canSave) save((...write) => etcd.put(...write), edit.original);
       }}
     >
       {target.kind === 'new' ? (
@@ -136,13 +136,21 @@ export function Editor({ etcd, target, onClose }: Props) {
       )}
       {target.kind === 'new' && <RealName typedKey={edit.typedKey} />}
       {isForbidden && <ReadOnlyNote />}
+      {current !== null && isCandidate(current) && (
+        <p class="notice warning" role="status">
+          {t(
+            'A running program holds this key, for a lock, an election or a registration. Others may act on the value that you write.',
+          )}
+        </p>
+      )}
       <DraftField
         draft={edit.draft}
         value={value}
         caret={edit.caret}
         isChanged={edit.isValueChanged}
         onChange={edit.setDraft}
-        onError={setError}
+        isSaving={isSaving}
+        onError={setFileError}
       />
       <LifetimeField choice={edit.lifetime} current={current} onChange={edit.setLifetime} />
       {hasConflict && (
@@ -152,7 +160,7 @@ export function Editor({ etcd, target, onClose }: Props) {
             type="button"
             class="text"
             disabled={!canSave}
-            onClick={() => void save(target.current)}
+            onClick={() => save((...write) => etcd.overwrite(...write), target.current)}
           >
             {t('save my value anyway')}
           </button>
@@ -162,14 +170,17 @@ export function Editor({ etcd, target, onClose }: Props) {
         <LifetimeWarning etcd={etcd} earlier={[target.original]} current={target.current} />
       )}
       {hasConflict && target.otherWrites}
-      <ErrorNotice error={error} />
+      <ErrorNotice error={fileError ?? stored?.error ?? null} />
       <p class="buttons">
         <button type="submit" class="accent" disabled={!canSave || hasConflict}>
-          {t('save')}
+          {t(isSaving ? 'saving …' : 'save')}
         </button>
-        <button type="button" onClick={cancel}>
+        <button type="button" disabled={isSaving} onClick={cancel}>
           {t('cancel')}
         </button>
+        <span class="note" role="status">
+          {isSaving && t('A save is on its way, and cannot be taken back.')}
+        </span>
       </p>
     </form>
   );
@@ -202,18 +213,21 @@ function RealName({ typedKey }: { typedKey: string }) {
   );
 }
 
-/** Holds what the user has typed. A copy is in `unsavedEdits`, so that the user can leave the editor and come back. */
-function useEdit(target: Target, isSaving: boolean) {
+/**
+ * Holds what the user has typed. A copy is in `unsavedEdits`, together with the state of its save, so that the user can
+ * leave the editor and come back.
+ */
+function useEdit(target: Target) {
   const original = target.kind === 'new' ? null : target.original;
   const initialKey = target.kind === 'new' ? target.proposedPrefix : target.original.key;
   const initialValue = original?.value ?? '';
 
   const id = original?.key ?? NEW_KEY;
-  const resumed = unsavedEdits.peek().get(id);
+  const resumed = unsavedEdits.value.get(id);
   const [typedKey, setTypedKey] = useState(() => resumed?.typedKey ?? formatKey(initialKey));
   const [draft, setDraft] = useState(() => resumed?.draft ?? toDraft(initialValue));
   const [lifetime, setLifetime] = useState(resumed?.lifetime ?? KEEP);
-  const [doubt, setDoubt] = useState(resumed?.doubt);
+  const doubt = resumed?.doubt;
 
   const key = original?.key ?? parseKey(typedKey);
   const value = useMemo(() => toBytes(draft), [draft]);
@@ -221,24 +235,13 @@ function useEdit(target: Target, isSaving: boolean) {
   const isChanged = isValueChanged || key !== initialKey || lifetime.kind !== 'keep';
   const isInDoubt = doubt?.key === key && doubt.original === original;
 
-  // During a save, even a return to the original value is a change.
-  useLayoutEffect(
-    () =>
-      setUnsavedEdit(
-        id,
-        isChanged || isSaving ? { original, typedKey, draft, lifetime, doubt } : null,
-      ),
-    [typedKey, draft, lifetime, doubt, original],
-  );
-
-  /** Whether the user has typed since this render, for example while a save was on its way. */
-  const hasNewerInput = (): boolean => {
+  const typed = { original, typedKey, draft, lifetime };
+  useLayoutEffect(() => {
     const newest = unsavedEdits.peek().get(id);
-    return (
-      newest !== undefined &&
-      (newest.draft !== draft || newest.typedKey !== typedKey || newest.lifetime !== lifetime)
-    );
-  };
+    // While a save may take effect, even a return to the original value is a change.
+    const isKept = isChanged || newest?.isSaving === true || newest?.doubt !== undefined;
+    setUnsavedEdit(id, isKept ? { ...newest, ...typed, caret: undefined } : null);
+  }, [typedKey, draft, lifetime, original]);
 
   return {
     id,
@@ -250,14 +253,48 @@ function useEdit(target: Target, isSaving: boolean) {
     lifetime,
     setLifetime,
     isInDoubt,
-    setDoubt,
+    typed,
+    stored: resumed,
     caret: resumed?.caret,
     key,
     value,
     isValueChanged,
-    isChanged,
-    hasNewerInput,
   };
+}
+
+interface Save {
+  readonly id: Bytes;
+  readonly key: Bytes;
+  readonly sent: Edit;
+  readonly conflictText: Text;
+}
+
+/** Records the course of a save in its edit. It needs no form, because the user may leave that meanwhile. */
+async function followSave(
+  { id, key, sent, conflictText }: Save,
+  answer: Promise<Pair | null>,
+): Promise<void> {
+  setUnsavedEdit(id, { ...sent, isSaving: true, error: null });
+  const outcome = await answer.then(
+    (saved) => ({ saved, error: saved === null ? t(conflictText) : null }),
+    (error: unknown) => ({
+      saved: null,
+      error,
+      ...(!(error instanceof Refusal) && { doubt: { key, original: sent.original } }),
+    }),
+  );
+
+  batch(() => {
+    const { saved, ...failure } = outcome;
+    updateEdit(id, { ...failure, isSaving: false });
+    writeCount.value += 1;
+    if (saved === null) return;
+    showToast(t('saved'));
+    const { draft, typedKey, lifetime } = unsavedEdits.peek().get(id) ?? sent;
+    if (draft === sent.draft && typedKey === sent.typedKey && lifetime === sent.lifetime)
+      setUnsavedEdit(id, null);
+    else continueFrom(saved, id);
+  });
 }
 
 /**
@@ -267,6 +304,7 @@ function useEdit(target: Target, isSaving: boolean) {
  * 3. So "ab" becomes an edit of revision 6.
  */
 function continueFrom(saved: Pair, editId: Bytes): void {
+  updateEdit(editId, { doubt: undefined });
   const edit = unsavedEdits.peek().get(editId);
   if (edit === undefined) return;
   if (editId !== NEW_KEY) {

@@ -87,6 +87,7 @@ function UnsavedEdits() {
       {keys.map((key) => (
         <button key={key} type="button" class="text mono" onClick={() => resume(key)}>
           <bdi>{key === NEW_KEY ? t('New key') : formatShortKey(key)}</bdi>
+          {unsavedEdits.value.get(key)?.isSaving && ` (${t('saving …')})`}
         </button>
       ))}
     </p>

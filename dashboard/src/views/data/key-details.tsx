@@ -118,7 +118,7 @@ export function KeyDetails({ store, name }: Props) {
         )}
       </Shown>
       {etcd !== null && form?.kind === 'delete' && (
-        <DeleteKey etcd={etcd} original={form.original} onClose={close} />
+        <DeleteKey etcd={etcd} original={form.original} current={pair} onClose={close} />
       )}
     </>
   );

@@ -29,6 +29,8 @@ interface ChangeProps {
 
 interface Props extends ChangeProps {
   readonly name: Bytes;
+  /** When the version got its time to live. A later change of the value keeps the deadline. */
+  readonly lifetimeSetAt: Date | undefined;
   /** The key with its value as the top of the list shows it, or null if it is deleted. */
   readonly newest: Pair | null;
   readonly isSelected: boolean;
@@ -101,10 +103,11 @@ function describeLifetime(lease: string): string {
 }
 
 /** An existing key keeps its lifetime. A deleted one that had a time to live needs a new one, so this asks for it. */
-function Restore({ etcd, name, row, newest, onChoose }: Props & { etcd: Etcd }) {
-  const { version, stamp } = row;
+function Restore({ etcd, name, row, newest, lifetimeSetAt, onChoose }: Props & { etcd: Etcd }) {
+  const { version } = row;
   const [error, setError] = useState<unknown>(null);
   const [isSaving, setIsSaving] = useState(false);
+  const [hasCollided, setHasCollided] = useState(false);
   const [choice, setChoice] = useState<LifetimeChoice | null>(null);
   const lostLease = BigInt(newest === null ? leaseOf(row) : NO_LEASE);
   if (isGranted(String(lostLease))) return null;
@@ -115,7 +118,8 @@ function Restore({ etcd, name, row, newest, onChoose }: Props & { etcd: Etcd }) 
     try {
       const value = await readValue(etcd, name, version.seenAt);
       if (value === null) throw new Error(t('Older changes are compacted.'));
-      const saved = await etcd.put(name, value, newest, lifetime);
+      const saved = await etcd[hasCollided ? 'overwrite' : 'put'](name, value, newest, lifetime);
+      setHasCollided(saved === null);
       if (saved === null) throw new Error(t('Not saved: the key was changed meanwhile.'));
       showToast(
         t('restored the value of revision {revision}', { revision: String(version.modRevision) }),
@@ -132,9 +136,11 @@ function Restore({ etcd, name, row, newest, onChoose }: Props & { etcd: Etcd }) 
   const lifetime = isChoosing ? toLifetime(choice, null) : 'keep';
   const press = (): void => {
     if (lostLease !== 0n && !isChoosing)
-      setChoice(proposeLifetime(deadlineOf(lostLease), stamp?.time));
+      setChoice(proposeLifetime(deadlineOf(lostLease), lifetimeSetAt));
     else if (lifetime !== null) void restore(lifetime);
   };
+  const firstLabel = isChoosing ? 'restore with this time' : 'restore';
+  const label = hasCollided ? 'restore anyway' : firstLabel;
   return (
     <>
       <button
@@ -146,7 +152,7 @@ function Restore({ etcd, name, row, newest, onChoose }: Props & { etcd: Etcd }) 
           if (clicks <= 1) press();
         }}
       >
-        {isChoosing ? t('restore with this time') : t('restore')}
+        {t(isSaving ? 'saving …' : label)}
       </button>
       {isChoosing && <LifetimeField choice={choice} current={null} onChange={setChoice} />}
       <ErrorNotice error={error} />

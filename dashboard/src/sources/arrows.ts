@@ -21,7 +21,25 @@ export function selectArrows(
     // A follower checks once more after it has answered a read. Only its first check belongs to that read.
     if ((kind === 'read-check' || kind === 'read-checked') && arrows.has(`${from} ${to}`)) continue;
     const call = calls.findLast((each) => each.sentMs <= sentMs);
+    if (kind === 'answer' && !carriesResult(message, call, messages)) continue;
     arrows.set(`${from} ${to}`, { ...message, call });
   }
   return [...arrows.values()];
+}
+
+/**
+ * An answer is labelled with the result of its call. But a node also answers the client's other requests, such as the
+ * one that opens a session. Only the last answer before the success of the call has its result.
+ */
+function carriesResult(
+  answer: MessageInFlight,
+  call: CallStatus | undefined,
+  messages: readonly MessageInFlight[],
+): boolean {
+  if (call?.outcome !== 'ok') return false;
+  const last = messages.findLast(
+    ({ kind, from, to, dueMs }) =>
+      kind === 'answer' && from === answer.from && to === answer.to && dueMs <= (call.doneMs ?? 0),
+  );
+  return last === answer;
 }

@@ -121,7 +121,7 @@ function copyEntry(entry: LogCell): LogCell {
 function copyProxy(proxy: ProxyStatus): ProxyStatus {
   const { routes, lastHold, lastFailover } = proxy;
   return {
-    ...pick(proxy, ['name', 'up', 'leader', 'queued', 'reads', 'writes']),
+    ...pick(proxy, ['name', 'up', 'leader', 'queued', 'reads', 'writes', 'failed']),
     routes: routes.map((route) => pick(route, ['node', 'health', 'getsReads', 'reads', 'writes'])),
     lastHold: lastHold && pick(lastHold, ['requests', 'durationMs', 'agoMs']),
     lastFailover: lastFailover && {

@@ -42,7 +42,7 @@ const DEFAULT_LOG_CELLS = 40;
 const VISIBLE_MESSAGES = new Set(['peer', 'requests', 'replies']);
 
 export class Playground {
-  private readonly start: Start;
+  readonly start: Start;
   private readonly actions: ScriptedAction[] = [];
   private readonly world: PlaygroundWorld;
   private readonly faults: Faults;

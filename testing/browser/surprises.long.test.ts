@@ -232,8 +232,7 @@ needsChromium('the dashboard', () => {
 
     await watched.press('delete');
     await other.put('many/100', 'theirs');
-    await watched.press('delete 1 key');
-    await shows(page.getByRole('dialog'), /Nothing was deleted.*theirs/);
+    await shows(page.getByRole('dialog'), /has changed this key.*theirs/);
     await watched.press('delete 1 key');
     await until('the key is deleted', async () => (await other.get('many/100')) === undefined);
 

@@ -40,7 +40,8 @@ export class FrameBuilder {
     this.#sentCallsFingerprint = fingerprint;
 
     const values = withValues ? readValues(cluster) : {};
-    return [{ type: 'frame', status: cluster.status(), moment, values, lines, calls }];
+    const { rulesOff = [] } = cluster.start;
+    return [{ type: 'frame', status: cluster.status(), moment, rulesOff, values, lines, calls }];
   }
 }
 

@@ -101,6 +101,24 @@ export class LiveSource implements Source {
     return part;
   }
 
+  /** Whether both show the same cluster to the same viewer, so that one can continue the past of the other. */
+  hasSameAccess({ api, about }: LiveSource): boolean {
+    const describe = (each: About): string =>
+      JSON.stringify([
+        each.cluster,
+        each.control,
+        each.processes,
+        each.seesCluster,
+        each.tokenProblem,
+      ]);
+    return api === this.api && describe(about) === describe(this.about);
+  }
+
+  /** Follows the cluster again after `close`. */
+  resume(): void {
+    this.#poller?.resume();
+  }
+
   close(): void {
     this.#poller?.close();
   }

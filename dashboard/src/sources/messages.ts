@@ -19,7 +19,8 @@ export type WorkerRequest =
   | { readonly type: 'files'; readonly node: number }
   | { readonly type: 'read-file'; readonly node: number; readonly path: string }
   | { readonly type: 'fork'; readonly moment: Moment }
-  | { readonly type: 'script' };
+  /** Without a moment, the script reaches to the present. */
+  | { readonly type: 'script'; readonly moment: Moment | null };
 
 /**
  * A point in a lesson. It needs the number of actions, because two actions of different steps may have the same time.
@@ -73,6 +74,7 @@ export interface FrameMessage {
   readonly type: 'frame';
   readonly status: ClusterStatus;
   readonly moment: Moment;
+  readonly rulesOff: readonly string[];
   /** Empty outside a lesson. */
   readonly values: NodeValues;
   readonly lines: readonly FeedLine[];

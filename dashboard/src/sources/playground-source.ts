@@ -54,13 +54,16 @@ export class PlaygroundSource implements Playable {
   });
   readonly #pending = new Map<number, PendingRequest>();
   #lastRequestId = 0;
+  /** While it is suspended, the messages that were still on their way wait here. */
+  #held: (() => void)[] | null = null;
 
   /** `origin` is the settings of a new cluster, a shared link whose recorded actions are replayed, or a lesson. */
   constructor(origin: PlaygroundOrigin, events: SourceEvents) {
     this.hasRealData = 'start' in origin && origin.start.files !== undefined;
     this.#worker.onmessage = ({ data }: MessageEvent<FromWorker>) => {
       if (data.type === 'frame') this.#post({ type: 'frame-received' });
-      this.#receive(data, events);
+      if (this.#held === null) this.#receive(data, events);
+      else this.#held.push(() => this.#receive(data, events));
     };
     this.#worker.onerror = ({ message }: Partial<ErrorEvent>) => {
       const reason = message ?? 'cannot load it, because the proxy does not answer';
@@ -96,8 +99,10 @@ export class PlaygroundSource implements Playable {
     return this.#request({ type: 'fork', moment });
   }
 
-  script(): Promise<{ readonly script: Script; readonly link: string; readonly hash: string }> {
-    return this.#request({ type: 'script' });
+  script(
+    moment: Moment | null,
+  ): Promise<{ readonly script: Script; readonly link: string; readonly hash: string }> {
+    return this.#request({ type: 'script', moment });
   }
 
   keys(node: number, prefix: string, from: Bytes): Promise<ReplicaKeys> {
@@ -115,6 +120,18 @@ export class PlaygroundSource implements Playable {
     const text: string = await this.#request({ type: 'read-file', node, path });
     const bytes = new Blob([text]).size;
     return { text, start: 0, end: bytes, bytes };
+  }
+
+  /** Stops the time and the events, but keeps the cluster. */
+  suspend(): void {
+    this.play(0);
+    this.#held ??= [];
+  }
+
+  resume(): void {
+    const held = this.#held ?? [];
+    this.#held = null;
+    for (const deliver of held) deliver();
   }
 
   close(): void {

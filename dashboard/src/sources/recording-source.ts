@@ -6,7 +6,7 @@ import { PICTURE } from '#core/diagnostics/picture.js';
 import type { FeedLine } from '#proto/generated/relevo/v1/status.js';
 import { t } from '../texts/translations.js';
 import { readLines } from './proxy-api.js';
-import type { Frame, Source, SourceEvents } from './source.js';
+import type { Frame, Source } from './source.js';
 
 /** The timeline keeps 3,000 frames, however long it runs. Each would need 350 KB to reach this. */
 const BYTES_MAX = 1024 ** 3;
@@ -67,11 +67,8 @@ export async function readRecording(file: Blob): Promise<Recording> {
   return { frames, lines };
 }
 
-/** Passes the whole recording to `events`. */
-export function openRecording({ frames, lines }: Recording, events: SourceEvents): Source {
-  events.restarted();
-  events.lines(lines);
-  for (const frame of frames) events.frame(frame);
+/** The frames and lines of a recording are all in the timeline, so its source only refuses. */
+export function createRecordingSource(): Source {
   const rejectRead = (): Promise<never> =>
     Promise.reject(new Error('the recording contains no more data'));
   return {

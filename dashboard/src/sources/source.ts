@@ -23,6 +23,8 @@ export interface Frame {
   /** The position in the playground's script (its recorded actions). Other sources have none. */
   readonly moment?: Moment;
   readonly values?: NodeValues;
+  /** The rules of Raft that the simulated nodes break. */
+  readonly rulesOff?: readonly string[];
   /** Frames before this one were removed to save memory. That time was measured, so it is no gap. */
   readonly followsThinning?: true;
 }
@@ -100,6 +102,7 @@ export interface Source {
   keys(node: number, prefix: string, from: Bytes): Promise<ReplicaKeys>;
   files(node: number): Promise<readonly DataFile[]>;
   readFile(node: number, path: string, place: Place): Promise<FilePart>;
+  /** Ends the events. */
   close(): void;
 }
 
@@ -115,7 +118,10 @@ export interface Playable extends Source {
   leaveLesson(): void;
   /** Discards everything after this moment, and continues from there. */
   forkAt(moment: Moment): Promise<void>;
-  script(): Promise<{ readonly script: Script; readonly link: string; readonly hash: string }>;
+  /** Returns the run up to this moment. Null stands for the present. */
+  script(
+    moment: Moment | null,
+  ): Promise<{ readonly script: Script; readonly link: string; readonly hash: string }>;
 }
 
 export type { Action, CallStatus, ForkedNode, Script };

@@ -32,8 +32,10 @@ export class StatusPoller {
   readonly #listener: SourceEvents;
   /** Whether the proxy accepted the viewer's token when the polls began. */
   readonly #hadToken: boolean;
-  readonly #abort = new AbortController();
-  readonly #watchdog = setInterval(() => this.#reportIfOld(), WATCHDOG_INTERVAL_MS);
+  #abort = new AbortController();
+  #watchdog: ReturnType<typeof setInterval> | undefined;
+  /** When the polls began, or went on. The proxy was not silent while nobody asked it. */
+  #startedAt = 0;
   /** When the newest status was requested. Its age counts from then, because it also ages on a slow line. */
   #requestedAt = performance.now();
   #cursor = '';
@@ -47,6 +49,19 @@ export class StatusPoller {
     this.#hadToken = hadToken;
     this.#api = api;
     this.#listener = listener;
+    this.#start();
+  }
+
+  /** Goes on after `close`, with the events and elections that were missed. */
+  resume(): void {
+    this.#listener.unknown?.(this.#newestStatusMs + performance.now() - this.#requestedAt);
+    this.#start();
+  }
+
+  #start(): void {
+    this.#abort = new AbortController();
+    this.#startedAt = performance.now();
+    this.#watchdog = setInterval(() => this.#reportIfOld(), WATCHDOG_INTERVAL_MS);
     void this.#pollUntilClosed();
   }
 
@@ -68,7 +83,7 @@ export class StatusPoller {
         if (this.#cursor === '') void this.#loadPast();
         batch(() => this.#receive(update, startedAt));
       } catch (error) {
-        this.#reportFailure(error);
+        if (!signal.aborted) this.#reportFailure(error);
         nextAt = startedAt + RETRY_MS;
       }
       await new Promise((resolve) => setTimeout(resolve, Math.max(0, nextAt - performance.now())));
@@ -117,7 +132,6 @@ export class StatusPoller {
   }
 
   #reportFailure(error: unknown): void {
-    if (this.#abort.signal.aborted) return;
     const refusal = error instanceof Refusal ? error : null;
     this.#listener.error(refusal?.message ?? null);
     if (refusal?.isUnauthorised === true) this.#listener.accessEnded();
@@ -125,7 +139,8 @@ export class StatusPoller {
   }
 
   #reportIfOld(): void {
-    if (performance.now() - this.#requestedAt > AGE_MS_MAX) this.#reportSilence();
+    const sinceAt = Math.max(this.#requestedAt, this.#startedAt);
+    if (performance.now() - sinceAt > AGE_MS_MAX) this.#reportSilence();
   }
 
   #reportSilence(): void {

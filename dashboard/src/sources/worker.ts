@@ -247,8 +247,10 @@ function handleRequest(cluster: Playground, request: WorkerRequest): unknown {
     case 'fork':
       fork(cluster, request.moment);
       return null;
-    case 'script':
-      return { script: cluster.script, link: encodeScript(cluster.script), hash: cluster.hash() };
+    case 'script': {
+      const shown = request.moment === null ? cluster : rewind(cluster, request.moment);
+      return { script: shown.script, link: encodeScript(shown.script), hash: shown.hash() };
+    }
   }
 }
 
@@ -263,15 +265,25 @@ function readRange(cluster: Playground, node: number, query: Query): RangeResult
 }
 
 function findMostUpToDateNode(cluster: Playground): number {
+  // A node that is down or starts still has its last status.
   const [best] = cluster
     .status(0)
-    .members.sort((a, b) => (b.status?.appliedIndex ?? 0) - (a.status?.appliedIndex ?? 0));
-  return best?.node ?? 0;
+    .members.filter(({ state, seenMsAgo }) => state !== 'down' && seenMsAgo === 0)
+    .sort((a, b) => (b.status?.appliedIndex ?? 0) - (a.status?.appliedIndex ?? 0));
+  if (best === undefined) throw new Error('no node answers');
+  return best.node;
 }
 
-/** Rewinds to `moment` by replaying the script up to it. The dashboard keeps its earlier frames. */
+/** Replays the script up to `moment`. Its time may lie between two frames, after the events that it counts. */
+function rewind({ script }: Playground, moment: Moment): Playground {
+  const rewound = Playground.replay(scriptUntil(script, { ...moment, atMs: 0 }), rulesOf);
+  if (moment.atMs > rewound.atMs) rewound.advanceTo(moment.atMs);
+  return rewound;
+}
+
+/** The dashboard keeps its earlier frames. */
 function fork(cluster: Playground, moment: Moment): void {
-  const rewound = Playground.replay(scriptUntil(cluster.script, moment), rulesOf);
+  const rewound = rewind(cluster, moment);
   mode = { kind: 'free-play', cluster: rewound };
   frameBuilder.fork(rewound);
 

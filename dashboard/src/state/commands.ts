@@ -11,8 +11,8 @@ import { errorMessage } from '../sources/messages.js';
 import { PlaygroundSource, type PlaygroundOrigin } from '../sources/playground-source.js';
 import { ProxyApi } from '../sources/proxy-api.js';
 import {
+  createRecordingSource,
   encodeRecording,
-  openRecording,
   readRecording,
   withoutData,
 } from '../sources/recording-source.js';
@@ -22,20 +22,26 @@ import { isStandalone } from './assets.js';
 import { lessons, type LessonSource } from './lessons.js';
 import { compressLink } from './link.js';
 import { toPresent } from './playback-state.js';
-import { forkHere, goLive, currentPlayground, seek, setPlayback } from './playback.js';
+import { forkHere, currentPlayground, pastMoment, seek, setPlayback } from './playback.js';
+import {
+  discardExperiment,
+  experiment,
+  findLeftCluster,
+  noteAction,
+  switchSource,
+  waitingExperiment,
+} from './sessions.js';
 import {
   calls,
   cursor,
   fileError,
   frame,
+  isClosedForWrites,
   isDisconnected,
   isOverEtcd,
-  isTrafficOn,
   lacksToken,
-  sourceKind,
   lesson,
   playback,
-  PLAYGROUND_SPEED,
   readOnlyReason,
   selectedNode,
   showToast,
@@ -49,6 +55,8 @@ import {
   view,
 } from './store.js';
 import { isUnknown } from './unknown-status.js';
+
+const RETRY_MS = 1_000;
 
 const events: SourceEvents = {
   frame(next) {
@@ -64,7 +72,7 @@ const events: SourceEvents = {
   },
   restarted() {
     batch(() => {
-      timeline.clear();
+      timeline.replace();
       calls.value = [];
       playback.value = toPresent(playback.value);
       timelineVersion.value += 1;
@@ -73,7 +81,7 @@ const events: SourceEvents = {
   forked(atMs) {
     leaveLesson();
     timeline.truncate(atMs);
-    goLive();
+    setPlayback(toPresent(playback.value, true));
     timelineVersion.value += 1;
   },
   error(text) {
@@ -133,7 +141,10 @@ export function startLesson(
   const { name, text } = definition;
   batch(() => {
     if (lesson.value?.definition !== definition || lesson.value.ruleOff !== ruleOff) {
-      openPlayground({ lesson: { name, text, ruleOff } });
+      // Most steps have no control for the speed, so a lesson takes it only from the lesson before it.
+      const keptSpeed = lesson.value && { speed: playback.value.speed };
+      open(new PlaygroundSource({ lesson: { name, text, ruleOff } }, events));
+      playback.value = { ...playback.value, ...keptSpeed };
       lesson.value = { definition, ruleOff, steps: [], stepIndex };
     }
     playStep(stepIndex);
@@ -148,17 +159,11 @@ export function leaveLesson(): void {
   lesson.value = null;
 }
 
-function switchSource(next: Source): void {
+function open(next: Source | null): void {
   batch(() => {
     leaveLesson();
-    const present = toPresent(playback.value, true);
-    const standardSpeed = next.kind === 'playground' ? PLAYGROUND_SPEED : 1;
-    const speed = next.kind === sourceKind.value ? present.speed : standardSpeed;
-    source.value = next;
-    isTrafficOn.value = false;
-    sourceError.value = null;
-    silentMs.value = null;
-    setPlayback({ ...present, speed });
+    switchSource(next);
+    setPlayback(playback.value);
   });
 }
 
@@ -176,22 +181,28 @@ export async function openLive(): Promise<boolean> {
   const before = source.value;
   const live = await LiveSource.open(api).catch(() => null);
   // A late answer must not end a lesson or a playground that the user has opened meanwhile.
-  if (source.value !== before && sourceKind.value !== 'live') return true;
-  if (live === null) return false;
-  source.value?.close();
-  events.restarted();
-  switchSource(live);
-  live.subscribe(events);
+  const now = source.value;
+  const hasOtherAccess = now instanceof LiveSource && live !== null && !now.hasSameAccess(live);
+  if (now !== before && now !== null && !hasOtherAccess) return true;
+  // The cluster that was left says by itself if its proxy does not answer.
+  const next = findLeftCluster(live) ?? live;
+  if (next === null) return false;
+  open(next);
+  if (next === live) live.subscribe(events);
   return true;
 }
 
-/** Opens the cluster whose proxy serves this page. The standalone page has none, and gets a new playground. */
+/** Opens the cluster whose proxy serves this page, as soon as that answers. The standalone page has a playground. */
 export async function openDefaultSource(): Promise<void> {
-  if (!isStandalone) {
-    if (await openLive()) return;
-    showToast(t('the live cluster is not available'));
+  if (isStandalone) {
+    showPlayground();
+    return;
   }
-  openPlayground({ start: STANDARD_START });
+  if (await openLive()) return;
+  open(null);
+  sourceError.value = t('The proxy does not answer. This page keeps trying.');
+  do await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+  while (source.value === null && !(await openLive()));
 }
 
 /** Shows the list of lessons. An open lesson ends with its simulated cluster, so that no other view shows its data. */
@@ -204,18 +215,28 @@ export function showLessons(): void {
   });
 }
 
-export function openPlayground(from: PlaygroundOrigin): void {
-  source.value?.close();
-  events.restarted();
-  switchSource(new PlaygroundSource(from, events));
+/** Returns to the user's experiment. Without one, it opens a new playground. */
+export function showPlayground(): void {
+  if (waitingExperiment.value !== null) open(waitingExperiment.value);
+  else if (experiment.value === null) openPlayground({ start: STANDARD_START });
+}
+
+/** Opens a new playground. Returns false if the user wants to keep the experiment instead. */
+export function openPlayground(from: Exclude<PlaygroundOrigin, { lesson: unknown }>): boolean {
+  if (!discardExperiment()) return false;
+  open(new PlaygroundSource(from, events));
+  return true;
 }
 
 export async function showRecording(file: Blob): Promise<void> {
   // A damaged file must not end what is open.
   const recording = await readRecording(file);
-  source.value?.close();
-  const next = batch(() => openRecording(recording, events));
-  switchSource(next);
+  batch(() => {
+    open(createRecordingSource());
+    events.lines(recording.lines);
+    for (const each of recording.frames) events.frame(each);
+    if (view.value !== 'metrics') view.value = 'cluster';
+  });
   // Start at the first leader, because there is little to see before.
   const firstLeaderMs = timeline.periods.find(({ leader }) => leader !== NO_NODE)?.fromMs;
   seek(firstLeaderMs ?? timeline.frames[0]?.status.atMs ?? 0);
@@ -246,7 +267,7 @@ export async function forkLive(): Promise<void> {
       );
   if (files === null) return;
 
-  openPlayground({ start: { ...STANDARD_START, nodes: files.length, files } });
+  if (!openPlayground({ start: { ...STANDARD_START, nodes: files.length, files } })) return;
   const names = files.flatMap((each) => (each.files.length === 0 ? each.name : [])).join(', ');
   const done = t('this is now the playground; your actions do not affect the real cluster');
   showToast(
@@ -262,11 +283,14 @@ export async function applyAction(action: Action): Promise<ActionAnswer> {
   if (readOnlyReason.value !== null) return refuse(readOnlyReason.value);
   if (isDisconnected.value)
     return refuse(sourceError.value ?? t('not done, because the proxy does not answer'));
-  if (cursor.value !== null) await forkHere();
+  if (isClosedForWrites.value && 'via' in action && action.type !== 'get')
+    return refuse(t('The cluster is read-only.'));
+  if (cursor.value !== null && !(await forkHere())) return { ok: false, reason: t('not done') };
   const answer = await current
     .applyAction(action)
     .catch((error: unknown) => ({ ok: false, reason: errorMessage(error) }));
-  if (!answer.ok) showToast(answer.reason ?? 'not done');
+  if (!answer.ok) showToast(answer.reason ?? t('not done'));
+  else if (source.value === current) noteAction();
   return answer;
 }
 
@@ -275,13 +299,13 @@ function refuse(reason: string): ActionAnswer {
   return { ok: false, reason };
 }
 
-/** Returns a link that reproduces the playground, and the hash of its state. Other sources and a refusal give null. */
+/** Returns a link that opens the shown moment, and the hash of its state. Other sources and a refusal give null. */
 export async function shareLink(): Promise<{ readonly url: string; readonly hash: string } | null> {
   const playground = currentPlayground();
   if (playground === null) return null;
   const question = t('The link will contain all keys and values of the real cluster. Create it?');
   if (playground.hasRealData && !confirm(question)) return null;
-  const { link, hash } = await playground.script();
+  const { link, hash } = await playground.script(pastMoment());
   return { url: `${dashboardUrl()}#s=${await compressLink(link)}`, hash };
 }
 
@@ -291,6 +315,9 @@ export const dashboardUrl = (): string => location.href.replace(/#.*$/s, '');
 export async function restartWith(conditions: SimulatedConditions): Promise<void> {
   const { linkMs, jitter, loss, heartbeatMs, electionMs: electionMsMin } = conditions;
   const nodes = frame.value?.status.members.length ?? STANDARD_START.nodes;
-  openPlayground({ start: { ...STANDARD_START, nodes, linkMs, heartbeatMs, electionMsMin } });
+  const { speed } = toPresent(playback.value);
+  const start = { ...STANDARD_START, nodes, linkMs, heartbeatMs, electionMsMin };
+  if (!openPlayground({ start })) return;
+  setPlayback({ ...playback.value, speed });
   await source.value?.applyAction({ type: 'network', linkMs, jitter, loss });
 }

@@ -2,13 +2,14 @@
  * What the user has chosen in the data browser: the tab, the search, the open folders and the open key. These are
  * signals outside the components, so that they stay while another view is open.
  */
-import { computed, effect, signal } from '@preact/signals';
+import { computed, effect, signal, untracked } from '@preact/signals';
 import type { Bytes } from '../data/bytes.js';
 import { isCovered, type KeyRange } from '../data/key-store.js';
 import type { Expansion } from '../data/rows.js';
 import { LiveSource } from '../sources/live-source.js';
 import { parseKeyAddress } from './key-address.js';
 import { source } from './store.js';
+import { keptForViewer, viewer } from './viewer.js';
 
 export type Tab =
   | 'keys'
@@ -23,8 +24,8 @@ export type Tab =
 const COLLAPSED: Expansion = { isOpen: new Map(), starts: new Map() };
 
 export const tab = signal<Tab>('keys');
-export const searchInput = signal('');
-export const expansion = signal(COLLAPSED);
+export const searchInput = keptForViewer('');
+export const expansion = keptForViewer(COLLAPSED);
 /** Values may be secrets, so tables, logs and files show them only on request. An open key shows its own. */
 export const showsValues = signal(false);
 /** The values that the user has set in the Cluster view, as `KEY=VALUE`. They were on the screen, so logs show them. */
@@ -58,18 +59,17 @@ export function showKey(key: Bytes | null): void {
   selectedKey.value = key;
 }
 
-/** Identifies the source and the user. When it changes, other keys are visible, so the choices are reset. */
-export const viewer = computed(
-  () => `${source.value?.kind ?? ''} ${live.value?.api.login.value?.name ?? ''}`,
-);
+let hasHadViewer = false;
 
+// Another viewer sees other keys.
 effect(() => {
-  // Reading `viewer` subscribes this effect to it. It is blank until a source is open.
   if (viewer.value.trim() === '') return;
-  expansion.value = COLLAPSED;
-  searchInput.value = '';
-  showsValues.value = false;
-  writableRanges.value = null;
-  // The key in the address stays open, so that a link works after a login.
-  showKey(live.peek() === null ? null : parseKeyAddress(location.hash));
+  untracked(() => {
+    showsValues.value = false;
+    writableRanges.value = null;
+    // The key in the address stays open, so that a link works after a login. A reload keeps its tab.
+    const key = live.value === null ? null : parseKeyAddress(location.hash);
+    if (key !== null || hasHadViewer) showKey(key);
+    hasHadViewer = true;
+  });
 });

@@ -1,9 +1,19 @@
 /** Next, Previous and ✕. They lead through the steps, from "rule off" to "rule on", and from lesson to lesson. */
 import { COURSE, LESSON_ORDER } from '#simulator/scenarios/index.js';
 import { isStandalone } from './assets.js';
-import { leaveLesson, openDefaultSource, playStep, showLessons, startLesson } from './commands.js';
+import {
+  leaveLesson,
+  openDefaultSource,
+  playStep,
+  showLessons,
+  showPlayground,
+  startLesson,
+} from './commands.js';
 import { findBuiltIn, lastStepIndex, type LessonSource } from './lessons.js';
+import { discardExperiment } from './sessions.js';
 import type { OpenLesson } from './store.js';
+
+const KEEP_QUESTION = 'Keep the cluster of this lesson, and discard your earlier experiment?';
 
 /** Whether this lesson belongs to the course, and the page has a real cluster at which the course can end. */
 export const leadsToOwnCluster = ({ name, link }: LessonSource): boolean =>
@@ -12,7 +22,8 @@ export const leadsToOwnCluster = ({ name, link }: LessonSource): boolean =>
 /** After other lessons the simulated cluster stays, so that the user can read its events, or try something else. */
 export function closeLesson({ definition }: OpenLesson): void {
   if (leadsToOwnCluster(definition)) void openDefaultSource();
-  else leaveLesson();
+  else if (discardExperiment(KEEP_QUESTION)) leaveLesson();
+  else showPlayground();
 }
 
 /** Without a real cluster, the course ends at the list of lessons. So does the last lesson. */

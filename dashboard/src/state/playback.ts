@@ -2,6 +2,7 @@
  * Controls the time that the dashboard shows: play, pause, speed, and steps. The cursor is the selected time in the
  * past, or null for the newest frame (status of the cluster). The playground waits while the user looks at its past.
  */
+import type { Moment } from '#simulator/playground/index.js';
 import type { Playable } from '../sources/source.js';
 import { t } from '../texts/translations.js';
 import { isElectionLine } from './elections.js';
@@ -16,6 +17,7 @@ import {
   type Playback,
 } from './playback-state.js';
 import type { Scene } from './replay-scenes.js';
+import { experiment } from './sessions.js';
 import { slowMotionFactor } from './slow-motion.js';
 import {
   cursor,
@@ -38,13 +40,24 @@ export function currentPlayground(): Playable | null {
   return current?.kind === 'playground' ? (current as Playable) : null;
 }
 
-/** Continues the playground from the selected time, and discards what came later. */
-export async function forkHere(): Promise<void> {
-  const playground = currentPlayground();
-  const here = frame.value;
-  if (playground === null || here?.moment === undefined || cursor.value === null) return;
-  await playground.forkAt(here.moment);
+/** The shown moment of the playground's past, or null for its present. */
+export function pastMoment(): Moment | null {
+  const moment = frame.value?.moment;
+  if (moment === undefined || cursor.value === null) return null;
+  return { ...moment, atMs: Math.max(moment.atMs, cursor.value) };
+}
+
+/** Continues the playground from the selected time, and discards what came later. Returns false if it has not. */
+export async function forkHere(): Promise<boolean> {
+  const [playground, moment, before] = [currentPlayground(), pastMoment(), experiment.value];
+  if (playground === null || moment === null) return false;
+  if (before?.source === playground && before.actedMs > moment.atMs) {
+    if (!confirm(t('Discard what you did after this moment?'))) return false;
+    experiment.value = moment.actions === 0 ? null : { ...before, actedMs: moment.atMs };
+  }
+  await playground.forkAt(moment);
   showToast(t('continuing from this moment'));
+  return true;
 }
 
 /** Sets the state, and sends its speed to the playground. The playground runs only while the present plays. */

@@ -2,14 +2,28 @@
  * Decides what the dashboard shows when it is loaded. It reads the part of the URL after `#`, which browsers never send
  * to a server. That part may contain a shared playground, a lesson, a key, or the dashboard's token.
  */
-import { followAddress, keyAddress, lessonAddress } from './address.js';
+import {
+  followAddress,
+  isEntryOf,
+  keyAddress,
+  lessonAddress,
+  markEntry,
+  updateLanguageOfEntry,
+} from './address.js';
 import { isStandalone } from './assets.js';
-import { leaveLesson, openDefaultSource, openPlayground, saveToken } from './commands.js';
+import {
+  leaveLesson,
+  openDefaultSource,
+  openPlayground,
+  saveToken,
+  showPlayground,
+} from './commands.js';
 import { live, showKey } from './data.js';
 import { formatKeyAddress, parseAddress, parseKeyAddress } from './key-address.js';
 import { openLessonAddress } from './lesson-sharing.js';
 import { decompressLink } from './link.js';
-import { setPlayback } from './playback.js';
+import { currentPlayground, setPlayback } from './playback.js';
+import { waitingExperiment } from './sessions.js';
 import { lesson, playback, view } from './store.js';
 
 /**
@@ -27,9 +41,13 @@ export async function openFromUrl(): Promise<void> {
     if (lesson.value === null) await openDefaultSource();
     return;
   }
+  if (isEntryOf(currentPlayground())) return;
+  const isWaiting = isEntryOf(waitingExperiment.value);
   // If the link is damaged, the error text takes its place. The worker then reports an invalid link.
-  openPlayground({ link: await decompressLink(script).catch(String) });
-  setPlayback({ ...playback.value, isPlaying: false });
+  if (!isWaiting && openPlayground({ link: await decompressLink(script).catch(String) }))
+    setPlayback({ ...playback.value, isPlaying: false });
+  else showPlayground();
+  markEntry();
 }
 
 const isAboutLessons = (parameters: URLSearchParams): boolean =>
@@ -40,9 +58,10 @@ const isAboutLessons = (parameters: URLSearchParams): boolean =>
  */
 export function watchUrl(): void {
   addEventListener('hashchange', () => {
+    updateLanguageOfEntry();
     const parameters = parseAddress(location.hash);
     if (isAboutLessons(parameters)) {
-      void openLessonAddress(parameters);
+      void openLessonAddress(parameters).then(markEntry);
       return;
     }
 
@@ -58,6 +77,7 @@ export function watchUrl(): void {
       if (key !== null || keyAddress.value !== '') showKey(key);
     });
     if (needsSource || parameters.has('token')) void openFromUrl();
+    markEntry();
   });
 }
 
@@ -67,5 +87,5 @@ function takeToken(token: string | null): void {
   saveToken(token);
   const key = parseKeyAddress(location.hash);
   const address = key === null ? keyAddress.value : formatKeyAddress(key);
-  history.replaceState(null, '', location.pathname + address);
+  history.replaceState(history.state, '', location.pathname + address);
 }

@@ -26,6 +26,8 @@ export const STANDARD_START: Start = { seed: 7, nodes: 3 };
 /** How many frames `statusAt` looks ahead, because the proxy notices a stopped process late. */
 const LOOKAHEAD_FRAMES = 5;
 
+const NO_RULES: readonly string[] = [];
+
 export const timeline = new Timeline();
 export const source = signal<Source | null>(null);
 export const sourceKind = computed(() => source.value?.kind ?? null);
@@ -78,7 +80,7 @@ export const lesson = signal<OpenLesson | null>(null);
 /** The `sessionStorage` key of the token that allows the dashboard to see or change a running cluster. */
 export const TOKEN_KEY = 'relevo-token';
 
-/** Derives a signal from the timeline. `read` must return a new array, because signals compare by identity. */
+/** Derives a signal from the timeline. `read` must return a new object after a change, because signals compare by identity. */
 function fromTimeline<Value>(read: () => Value) {
   return computed(() => {
     // Reading the signal subscribes to it.
@@ -149,6 +151,11 @@ export const isOverEtcd = computed(() => {
   return (current instanceof LiveSource ? current.about : frame.value?.status)?.overEtcd === true;
 });
 
+/** Whether an operator has closed the running cluster for writes, by its newest status. */
+export const isClosedForWrites = computed(
+  () => sourceKind.value === 'live' && frames.value.at(-1)?.status.health?.isReadOnly === true,
+);
+
 /** Whether the views show the past of a running cluster. */
 export const isReplay = computed(() => sourceKind.value === 'live' && cursor.value !== null);
 
@@ -187,8 +194,14 @@ export const names = computed<ReadonlyMap<number, string>>(() => {
   return new Map(members.map(({ node, name }) => [node, name]));
 });
 
+/** Unlike `names`, it also has the nodes that were removed before the shown moment, or added after it. */
+export const allNames = fromTimeline(() => timeline.names);
+
+/** The rules of Raft that the shown cluster breaks. */
+export const rulesOff = computed(() => frame.value?.rulesOff ?? NO_RULES);
+
 export function nodeName(node: number): string {
-  return names.value.get(node) ?? `#${node}`;
+  return allNames.value.get(node) ?? `#${node}`;
 }
 
 const TOAST_MS = 6_000;

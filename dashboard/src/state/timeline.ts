@@ -24,6 +24,8 @@ const RECENT_FRAMES = 1_500;
 const OLD_STEPS = 400;
 /** If thinning leaves more old frames than this, the oldest are dropped. */
 const OLD_FRAMES_MAX = 1_200;
+/** A value is a peak if it is this many times the average. */
+const PEAK_FACTOR = 3;
 const LINES_MAX = 5_000;
 /** A gap begins this long after the last measurement, when the next one was due. */
 const GAP_DELAY_MS = 250;
@@ -41,15 +43,20 @@ export class Timeline {
   frames: Frame[] = [];
   lines: FeedLine[] = [];
   periods: LeadershipPeriod[] = [];
+  /** The name of each node that a frame has had. A removed node stays, because events and sentences refer to it. */
+  names: ReadonlyMap<number, string> = new Map();
 
-  clear(): void {
-    this.frames = [];
-    this.lines = [];
-    this.periods = [];
+  /** Takes over the history of another timeline, and returns its own. The default is an empty history. */
+  replace({ frames, lines, periods, names } = new Timeline()): Timeline {
+    const before = Object.assign(new Timeline(), this);
+    Object.assign(this, { frames, lines, periods, names });
+    return before;
   }
 
   add(frame: Frame): void {
     const { status } = frame;
+    for (const { node, name } of status.members)
+      if (this.names.get(node) !== name) this.names = new Map(this.names).set(node, name);
     this.#discardGapAfter(status.atMs);
     const last = this.frames.at(-1)?.status;
     if (last !== undefined && beginsGap(last, frame))
@@ -141,16 +148,18 @@ export class Timeline {
     this.periods = this.periods.filter(({ fromMs }) => fromMs < atMs);
   }
 
-  /** Spreads the old frames evenly, but removes none next to a change. So a short outage stays as long as it was. */
+  /** Spreads the old frames evenly. It keeps peaks, and both sides of a change, so a short outage keeps its length. */
   #thinOutOldFrames(): void {
     const old = this.frames.slice(0, -RECENT_FRAMES);
     const outlines = old.map(outline);
     const timeAt = (index: number): number => old[index]?.status.atMs ?? Infinity;
     const stepMsMax = (timeAt(old.length - 1) - timeAt(0)) / OLD_STEPS;
+    const peaks = findPeaks(old, stepMsMax);
     const kept: Frame[] = [];
     let lastKept = -1;
     for (const [index, frame] of old.entries()) {
       const isSpare =
+        !peaks.has(frame) &&
         outlines[index - 1] === outlines[index] &&
         outlines[index + 1] === outlines[index] &&
         timeAt(index + 1) - timeAt(lastKept) <= stepMsMax;
@@ -160,6 +169,29 @@ export class Timeline {
     }
     this.frames = [...kept.slice(-OLD_FRAMES_MAX), ...this.frames.slice(-RECENT_FRAMES)];
   }
+}
+
+/** What the charts draw of a single frame. A counter needs no peak, because later frames include it. */
+const GAUGES: readonly ((status: ClusterStatus) => number)[] = [
+  ({ proxies }) => proxies[0]?.queued ?? 0,
+  ({ members }) => Math.max(0, ...members.map(({ counters }) => counters?.syncMs ?? 0)),
+];
+
+/** In each step of time, finds the frame with the highest value of each gauge, if that stands out from the average. */
+function findPeaks(frames: readonly Frame[], stepMs: number): ReadonlySet<Frame> {
+  const peaks = new Set<Frame>();
+  for (const gauge of GAUGES) {
+    const average = frames.reduce((sum, { status }) => sum + gauge(status), 0) / frames.length;
+    const highest = new Map<number, Frame>();
+    for (const frame of frames) {
+      const step = Math.floor(frame.status.atMs / stepMs);
+      const rival = highest.get(step);
+      if (gauge(frame.status) > (rival ? gauge(rival.status) : PEAK_FACTOR * average))
+        highest.set(step, frame);
+    }
+    for (const frame of highest.values()) peaks.add(frame);
+  }
+  return peaks;
 }
 
 /** Whether the measurements stop after `last`. They also do in a hidden tab, and while no dashboard is open. */
@@ -175,7 +207,7 @@ function outline(frame: Frame): string {
     findLeadership(frame),
     members.map(({ state, problem }) => [state, problem]),
     links.map(({ cut }) => cut),
-    proxies.map(({ up, leader }) => [up, leader]),
+    proxies.map(({ up, leader, lastHold }) => [up, leader, lastHold?.requests]),
     health,
     faults,
     broken,

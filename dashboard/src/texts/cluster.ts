@@ -274,10 +274,6 @@ export const CLUSTER_TEXTS = {
     'nœuds vérifiés : {up} sur {all}',
   ],
   'a property is broken': ['una propiedad no se cumple', 'une propriété est violée'],
-  'all properties hold': [
-    'se cumplen todas las propiedades',
-    'toutes les propriétés sont vérifiées',
-  ],
   'no leader': ['sin líder', 'pas de leader'],
   'loading …': ['cargando …', 'chargement …'],
   'the cluster': ['el clúster', 'le cluster'],
@@ -516,4 +512,49 @@ export const CLUSTER_TEXTS = {
     'Chaque écriture aura alors besoin de {majority} nœuds sur {all}.',
   ],
   'remove for good': ['quitar definitivamente', 'retirer définitivement'],
+  'votes and logs: all properties hold': [
+    'votos y registros: se cumplen todas las propiedades',
+    'votes et journaux : toutes les propriétés sont vérifiées',
+  ],
+  'create a link that opens the shown moment': [
+    'crear un enlace que abre el momento mostrado',
+    'créer un lien qui ouvre le moment affiché',
+  ],
+  'Since {time}, {requests} failed in the proxy.': [
+    'Fallos en el proxy desde {time}: {requests}.',
+    'Échecs dans le proxy depuis {time} : {requests}.',
+  ],
+  '{name} is now a follower.': [
+    '{name} es ahora un seguidor.',
+    '{name} est maintenant un suiveur.',
+  ],
+  failures: ['fallos', 'échecs'],
+  'requests that have failed in the proxy': [
+    'peticiones que han fallado en el proxy',
+    'requêtes qui ont échoué dans le proxy',
+  ],
+  'Removing them restarts {names}.': [
+    'Al quitarlos se reinicia: {names}.',
+    'Les retirer redémarre {names}.',
+  ],
+  'not done': ['no se hizo', 'non effectué'],
+  'The proxy does not answer. This page keeps trying.': [
+    'El proxy no responde. Esta página sigue intentándolo.',
+    'Le proxy ne répond pas. Cette page continue d’essayer.',
+  ],
+  'The proxy cannot reach it.': ['El proxy no lo alcanza.', 'Le proxy ne peut pas le joindre.'],
+  'It does not answer.': ['No responde.', 'Il ne répond pas.'],
+  'It knows no leader.': ['No conoce a ningún líder.', 'Il ne connaît aucun leader.'],
+  'It cannot reach a majority.': ['No alcanza a una mayoría.', 'Il ne joint pas de majorité.'],
+  'Its disk is full.': ['Su disco está lleno.', 'Son disque est plein.'],
+  'Its disk does not answer.': ['Su disco no responde.', 'Son disque ne répond pas.'],
+  'It has stopped writing.': ['Ha dejado de escribir.', 'Il a cessé d’écrire.'],
+  'The disk of the leader {name} stopped answering.': [
+    'El disco del líder {name} dejó de responder.',
+    'Le disque du leader {name} a cessé de répondre.',
+  ],
+  'The disk of the leader {name} was full.': [
+    'El disco del líder {name} se llenó.',
+    'Le disque du leader {name} était plein.',
+  ],
 } as const;

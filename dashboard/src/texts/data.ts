@@ -473,4 +473,9 @@ export const DATA_TEXTS = {
       'Un programa en ejecución tiene esta clave, para un bloqueo, una elección o un registro. Otros pueden actuar según el valor que se escriba.',
       'Un programme en cours détient cette clé, pour un verrou, une élection ou une inscription. D’autres peuvent agir selon la valeur écrite.',
     ],
+  'first page': ['primera página', 'première page'],
+  'history of this name, even if deleted': [
+    'historial de este nombre, aunque esté borrado',
+    'historique de ce nom, même supprimé',
+  ],
 } as const;

@@ -26,10 +26,6 @@ export const LESSON_TEXTS = {
     'f: copiar los datos actuales de todos los nodos al simulador, y seguir allí',
     'f : copier les données actuelles de tous les nœuds dans le simulateur, et y continuer',
   ],
-  'create a link that opens the current state': [
-    'crear un enlace que abre el estado actual',
-    'créer un lien qui ouvre l’état actuel',
-  ],
   'link copied, also in the address bar; state {hash}': [
     'enlace copiado, también en la barra de direcciones; estado {hash}',
     'lien copié, aussi dans la barre d’adresse ; état {hash}',
@@ -305,4 +301,24 @@ export const LESSON_TEXTS = {
   loss: ['pérdida', 'perte'],
   'election timeout': ['plazo de elección', 'délai d’élection'],
   'Language and keyboard': ['Idioma y teclado', 'Langue et clavier'],
+  'A rule is off, so these nodes can lose data or give wrong answers.': [
+    'Hay una regla desactivada: estos nodos pueden perder datos o responder mal.',
+    'Une règle est désactivée : ces nœuds peuvent perdre des données ou mal répondre.',
+  ],
+  'new playground with all rules': [
+    'nuevo simulador con todas las reglas',
+    'nouveau simulateur avec toutes les règles',
+  ],
+  'Discard your experiment in the playground?': [
+    '¿Descartar el experimento del simulador?',
+    'Abandonner votre expérience dans le simulateur ?',
+  ],
+  'Keep the cluster of this lesson, and discard your earlier experiment?': [
+    '¿Conservar el clúster de esta lección y descartar el experimento anterior?',
+    'Garder le cluster de cette leçon, et abandonner votre expérience précédente ?',
+  ],
+  'Discard what you did after this moment?': [
+    '¿Descartar lo hecho después de este momento?',
+    'Abandonner ce que vous avez fait après ce moment ?',
+  ],
 } as const;

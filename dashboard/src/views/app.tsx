@@ -18,7 +18,7 @@ import { TokenNotice } from './data/token.js';
 import { LessonView } from './lessons/lesson-view.js';
 import { Lessons } from './lessons/lessons.js';
 import { Metrics } from './metrics/metrics.js';
-import { Banner, DisconnectedWarning, SourceNotice } from './shell/banner.js';
+import { Banner, DisconnectedWarning, SourceNotices } from './shell/banner.js';
 import { currentView, Header } from './shell/header.js';
 import { Help } from './shell/help.js';
 import { TimeSlider } from './shell/time-slider.js';
@@ -37,7 +37,7 @@ export function App() {
   return (
     <>
       <Header />
-      <SourceNotice />
+      <SourceNotices />
       <TokenNotice />
       <Banner />
       <main class={isDisconnected.value && cursor.value === null ? 'is-lost' : ''}>

@@ -5,7 +5,7 @@ const DOWNLOAD_URL_MS = 10_000;
 
 /** Also puts the link into the address bar, because browsers offer a clipboard only over HTTPS and on localhost. */
 export async function copyLink(url: string): Promise<void> {
-  history.replaceState(null, '', url);
+  history.replaceState(history.state, '', url);
   await (navigator as Partial<Navigator>).clipboard?.writeText(url).catch(() => undefined);
 }
 

@@ -74,3 +74,13 @@ test('waiting for a busy leader is not a hold', () => {
   bench.answerAll(1);
   expect([statusOf(bench).queued, statusOf(bench).lastHold]).toEqual([0, undefined]);
 });
+
+test('the status counts the requests that time out', () => {
+  const bench = threeNodes();
+  bench.handle({ type: 'node-lost', node: 1 });
+  for (const node of [2, 3]) bench.state(node, { leader: 0 });
+  bench.request(CLIENT, write(1), read(2));
+  expect(statusOf(bench).failed).toBe(0);
+  bench.pass(60_000);
+  expect(statusOf(bench).failed).toBe(2);
+});

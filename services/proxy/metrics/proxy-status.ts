@@ -1,4 +1,5 @@
 /** Describes the four parts of the router for the dashboard. A running proxy and the playground both use this. */
+import { Outcome } from '#core/envelope/frames.js';
 import type { ProxyStatus } from '#proto/generated/relevo/v1/status.js';
 import type { RouterView } from '../types.js';
 import { failoverStatus } from './failover-meter.js';
@@ -13,6 +14,7 @@ export function proxyStatus(name: string, view: RouterView | undefined, now: num
     queued,
     reads: nodes.reduce((sum, { reads }) => sum + reads, 0),
     writes: nodes.reduce((sum, { writes }) => sum + writes, 0),
+    failed: view && countFailed(view),
     routes: nodes.map(({ id, health, reads, writes, countsAtElection }) => ({
       node: id,
       health,
@@ -29,4 +31,13 @@ export function proxyStatus(name: string, view: RouterView | undefined, now: num
       },
     }),
   };
+}
+
+/** A refused request, such as one without the right, is the caller's mistake, and no failure of the cluster. */
+function countFailed({ served: { write, read, stale } }: RouterView): number {
+  return [write, read, stale].reduce(
+    (sum, { outcomes }) =>
+      sum + (outcomes[Outcome.notDone] ?? 0) + (outcomes[Outcome.unknown] ?? 0),
+    0,
+  );
 }

@@ -2,14 +2,14 @@
  * The feed of the Cluster view: the events of the cluster as sentences, newest first, such as a vote and its reason. A
  * click on an event shows the cluster at that moment.
  */
-import { computed, signal } from '@preact/signals';
+import { signal } from '@preact/signals';
 import { isTraffic } from '#core/events/phrase.js';
 import type { FeedLine } from '#proto/generated/relevo/v1/status.js';
 import { named } from '#simulator/playground/index.js';
 import { NO_NODE } from '../../sources/source.js';
 import { isElectionLine } from '../../state/elections.js';
 import { seek } from '../../state/playback.js';
-import { names, nodeName, visibleLines } from '../../state/store.js';
+import { allNames, nodeName, visibleLines } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { formatEvent, formatTime } from '../formats.js';
 
@@ -31,9 +31,15 @@ const FILTERS = {
 
 const filter = signal<keyof typeof FILTERS>('important');
 
-/** All node names seen so far, by id. Removed nodes stay, because old events still refer to them. */
-let knownNames: ReadonlyMap<number, string> = new Map();
-const allNames = computed(() => (knownNames = new Map([...knownNames, ...names.value])));
+/** Only the newest event is a stop of the Tab key, or the controls after the list would be a hundred stops away. */
+function moveFocus(event: KeyboardEvent & { currentTarget: HTMLElement }): void {
+  const by = { ArrowUp: -1, ArrowDown: 1 }[event.key];
+  const buttons = [...event.currentTarget.querySelectorAll('button')];
+  const at = buttons.findIndex((button) => button === event.target);
+  if (by === undefined || at === -1) return;
+  event.preventDefault();
+  buttons[at + by]?.focus();
+}
 
 export function Feed() {
   const newest = visibleLines.value.filter(FILTERS[filter.value]).slice(-LINES_MAX).reverse();
@@ -54,10 +60,15 @@ export function Feed() {
           ))}
         </span>
       </div>
-      <ol tabIndex={0} class="card" aria-label={t('events, newest first')}>
+      <ol tabIndex={0} class="card" aria-label={t('events, newest first')} onKeyDown={moveFocus}>
         {newest.map((line, index) => (
           <li key={`${line.atMs}-${newest.length - index}`} class={line.kind}>
-            <button type="button" title={t('show this moment')} onClick={() => seek(line.atMs)}>
+            <button
+              type="button"
+              tabIndex={index === 0 ? 0 : -1}
+              title={t('show this moment')}
+              onClick={() => seek(line.atMs)}
+            >
               {formatTime(line.atMs)}
             </button>
             <p onClick={() => seek(line.atMs)}>
@@ -74,7 +85,7 @@ function EventText({ line }: { line: FeedLine }) {
   const { node } = line;
   return (
     <>
-      {node !== NO_NODE && <b>{allNames.value.get(node) ?? nodeName(node)} </b>}
+      {node !== NO_NODE && <b>{nodeName(node)} </b>}
       {named(formatEvent(line), allNames.value)}
     </>
   );

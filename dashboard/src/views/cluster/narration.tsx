@@ -1,6 +1,7 @@
 /** The words beside the picture: who leads, how healthy the cluster is, and what has just happened. */
 import { useEffect, useRef } from 'preact/hooks';
 import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
+import { findAftermath } from '../../state/aftermath.js';
 import { findLeader } from '../../state/consistent-view.js';
 import { replay } from '../../state/playback.js';
 import { findScenes } from '../../state/replay-scenes.js';
@@ -15,7 +16,8 @@ import {
   showsDetails,
   timeline,
 } from '../../state/store.js';
-import { t } from '../../texts/translations.js';
+import { counted, t } from '../../texts/translations.js';
+import { formatTime } from '../formats.js';
 import { displayRole, termClass } from '../labels.js';
 import { Icon } from '../widgets/icon.js';
 import { summariseHealth, tellStep, narrate } from './sentences.js';
@@ -58,14 +60,25 @@ export function Narration({ status }: { status: ClusterStatus }) {
   // Members of etcd report no votes.
   const scenes = isShown && !isOverEtcd.value ? findScenes(timeline, status) : [];
   const lackedMajority = scenes.some(({ step }) => step.kind === 'no-majority');
+  const { failures, wasLeaderAway } = findAftermath(timeline, status);
   return (
     <section class="narration" aria-label={t('What happens')}>
       <ol>
-        {narrate(status, nodeName, lackedMajority).map(({ text, tone }, index) => (
-          <li key={index} class={tone}>
-            {text}
+        {failures.count > 0 && (
+          <li class="bad">
+            {t('Since {time}, {requests} failed in the proxy.', {
+              time: formatTime(failures.sinceMs, 0),
+              requests: counted(failures.count, 'requests'),
+            })}
           </li>
-        ))}
+        )}
+        {narrate(status, nodeName, { lackedMajority, wasLeaderAway }).map(
+          ({ text, tone }, index) => (
+            <li key={index} class={tone}>
+              {text}
+            </li>
+          ),
+        )}
         {failover === undefined && leader !== undefined && controlsNodes.value && (
           <li class="invitation">
             {t('Switch on the traffic, and kill the leader. What will the others do?')}

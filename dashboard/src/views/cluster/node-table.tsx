@@ -3,10 +3,15 @@
  * behind the picture of the cluster, and screen readers use it instead of that picture.
  */
 import type { ComponentChild } from 'preact';
-import type { MemberStatus, NodeStatus, TimerStatus } from '#proto/generated/relevo/v1/status.js';
+import type {
+  ClusterStatus,
+  MemberStatus,
+  NodeStatus,
+  TimerStatus,
+} from '#proto/generated/relevo/v1/status.js';
 import { NO_NODE } from '../../sources/source.js';
 import { frame, isOverEtcd, sourceKind, nodeName, selectedNode } from '../../state/store.js';
-import { t, type Text } from '../../texts/translations.js';
+import { language, t, type Text } from '../../texts/translations.js';
 import { formatMs } from '../formats.js';
 import { displayRole, roleIcon, termClass } from '../labels.js';
 import { hidesCountdown, leftMs } from './timers.js';
@@ -78,12 +83,31 @@ export function NodeTable() {
           state !== 'down' &&
           problem !== '' && (
             <p key={node} class="problem">
-              <b>{name}:</b> {problem}
+              <b>{name}:</b> {translateReason(current.status, node)}{' '}
+              <span lang="en">{problem}</span>
             </p>
           ),
       )}
     </div>
   );
+}
+
+/** By the health of the proxy's route to a node. */
+const REASONS: Readonly<Record<string, Text>> = {
+  disconnected: 'The proxy cannot reach it.',
+  silent: 'It does not answer.',
+  'no-leader': 'It knows no leader.',
+  'leader-silent': 'It knows no leader.',
+  'no-quorum': 'It cannot reach a majority.',
+  'disk-full': 'Its disk is full.',
+  'disk-stalled': 'Its disk does not answer.',
+  failed: 'It has stopped writing.',
+};
+
+/** A node describes its problem in English, with addresses and commands. Other languages get its kind first. */
+function translateReason({ proxies }: ClusterStatus, node: number): string {
+  const reason = REASONS[proxies[0]?.routes.find((route) => route.node === node)?.health ?? ''];
+  return reason === undefined || language.value === 'en' ? '' : t(reason);
 }
 
 function Row({ member, atMs }: { member: MemberStatus; atMs: number }) {

@@ -22,16 +22,19 @@ import {
   nodeName,
 } from '../../state/store.js';
 import { TRAFFIC_PREFIX, trafficCounts } from '../../state/traffic.js';
+import { keptForViewer } from '../../state/viewer.js';
 import { t, translate } from '../../texts/translations.js';
 import { DeleteTypedKey, findDoubt, type Doubt } from '../data/deletion.js';
 import { tellAnswer, type Sentence } from './sentences.js';
 
 type Request = CallStatus['action'];
 
+const typedKey = keptForViewer('x');
+const typedValue = keptForViewer('1');
+
 /** `member` is the selected node. */
 export function KeyForm({ member }: { member: MemberStatus | undefined }) {
-  const [key, setKey] = useState('x');
-  const [value, setValue] = useState('1');
+  const [key, value] = [typedKey.value, typedValue.value];
   const [told, setTold] = useState<{ by: Source | null; sentence: Sentence | null } | null>(null);
   const by = source.value;
   const setAnswer = (sentence: Sentence | null): void => setTold({ by, sentence });
@@ -85,11 +88,19 @@ export function KeyForm({ member }: { member: MemberStatus | undefined }) {
     >
       <label>
         <span>{t('key')}</span>
-        <input value={key} onInput={(event) => setKey(event.currentTarget.value)} id="key" />
+        <input
+          value={key}
+          onInput={(event) => (typedKey.value = event.currentTarget.value)}
+          id="key"
+        />
       </label>
       <label>
         <span>{t('value')}</span>
-        <input value={value} onInput={(event) => setValue(event.currentTarget.value)} id="value" />
+        <input
+          value={value}
+          onInput={(event) => (typedValue.value = event.currentTarget.value)}
+          id="value"
+        />
       </label>
       <button type="submit" class="accent" disabled={isDisabled}>
         {t('set')}

@@ -74,6 +74,13 @@ test('a leader that handed over was never away', () => {
   expect(narration(cluster(['follower', 'leader', 'follower'], handover))).not.toContain('is back');
 });
 
+test('a leader that lost its role while it ran is not back', () => {
+  const told = narration(
+    cluster(['follower', 'leader', 'follower'], { ...FAILOVER, cause: 'silence' }),
+  );
+  expect(told).toContain('ada is now a follower');
+});
+
 test('an outage counts the nodes that run, and tells what ends it', () => {
   const status = cluster(['down', 'down', 'pre-candidate'], FAILOVER, {
     serves: false,
@@ -105,7 +112,9 @@ test('nodes that are only silent may still run', () => {
 test('a slow election alone proves neither an outage nor a failed request', () => {
   const status = cluster(['down', 'leader', 'follower'], SLOW);
   expect(narration(status)).not.toMatch(/too few|no majority|failed/);
-  expect(narrate(status, String, true)[1]).toEqual(tellStep({ kind: 'no-majority' }, String));
+  expect(narrate(status, String, { lackedMajority: true })[1]).toEqual(
+    tellStep({ kind: 'no-majority' }, String),
+  );
 });
 
 test('two full disks are no election', () => {

@@ -15,6 +15,8 @@ const CAUSES: Readonly<Record<string, Text>> = {
   silence: 'The leader {name} stopped answering.',
   'connection-closed': 'The leader {name} was lost: its connections closed.',
   'no-quorum': 'The leader {name} lost contact with the majority.',
+  'disk-stalled': 'The disk of the leader {name} stopped answering.',
+  'disk-full': 'The disk of the leader {name} was full.',
   handover: 'The leader {name} handed over.',
 };
 
@@ -86,11 +88,17 @@ export function summariseHealth(status: ClusterStatus): {
 const tellCause = ({ cause, from }: Failover, nameOf: (node: number) => string): string =>
   t(CAUSES[cause] ?? 'The leader {name} had a problem.', { name: nameOf(from) });
 
-/** The last failover, and then the present. `lackedMajority`: the frames of that failover show an outage. */
+/** What the frames of the last failover show. */
+interface Seen {
+  readonly lackedMajority?: boolean;
+  readonly wasLeaderAway?: boolean;
+}
+
+/** The last failover, and then the present. */
 export function narrate(
   status: ClusterStatus,
   nameOf: (node: number) => string,
-  lackedMajority = false,
+  seen: Seen = {},
 ): Sentence[] {
   const leader = findLeader(status)?.status;
   const obstacle = tellObstacle(status);
@@ -104,14 +112,16 @@ export function narrate(
 
   // The proxy and the nodes report an election at different moments. The narration follows the leader that is shown.
   const failover = status.proxies[0]?.lastFailover;
-  const isNews = failover !== undefined && failover.term >= leader.term;
+  // A page that was opened long after the removal of the old leader has only its number.
+  const isNews =
+    failover !== undefined &&
+    failover.term >= leader.term &&
+    !nameOf(failover.from).startsWith('#');
   return [
     ...(isNews
       ? [say('bad', tellCause(failover, nameOf))]
       : tellRoutes(status, leader.node, nameOf)),
-    ...(failover?.term === leader.term
-      ? tellElection(status, failover, nameOf, lackedMajority)
-      : []),
+    ...(failover?.term === leader.term ? tellElection(status, failover, nameOf, seen) : []),
     say(
       '',
       t('t{term} means term {term}. Each election begins a new term.', { term: leader.term }),
@@ -187,7 +197,7 @@ function tellElection(
   { members, proxies: [proxy] }: ClusterStatus,
   { from, to, term, cause, detectionMs, electionMs }: Failover,
   nameOf: (node: number) => string,
-  lackedMajority: boolean,
+  { lackedMajority = false, wasLeaderAway = false }: Seen,
 ): Sentence[] {
   const told = lackedMajority ? [tellStep({ kind: 'no-majority' }, nameOf)] : [];
   const values = { time: formatMs(detectionMs + electionMs), name: nameOf(to), term };
@@ -201,8 +211,11 @@ function tellElection(
     );
   }
   const old = members.find((each) => each.node === from && each.state === 'up' && !hasFailed(each));
+  // A leader also loses its role while it runs, for example if its disk stalls.
+  const hasLeft = wasLeaderAway || cause === 'connection-closed';
+  const text = hasLeft ? '{name} is back, as a follower.' : '{name} is now a follower.';
   if (cause !== 'handover' && from !== to && old?.status?.leader === to)
-    told.push(say('good', t('{name} is back, as a follower.', { name: old.name })));
+    told.push(say(old.problem === '' ? 'good' : 'warning', t(text, { name: old.name })));
   return told;
 }
 

@@ -1,5 +1,5 @@
 /** The tab with the recent changes of a prefix. It polls for new ones. */
-import { useMemo, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import { formatKey, formatShortKey, parseKey, type Bytes } from '../../data/bytes.js';
 import {
   ACTIONS,
@@ -18,6 +18,7 @@ import {
 } from '../../data/replay.js';
 import { showKey } from '../../state/data.js';
 import { NO_REFRESH, useReading, type Attempt } from '../../state/reading.js';
+import { keptForViewer } from '../../state/viewer.js';
 import { t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
 import { LoginGate } from './login.js';
@@ -27,11 +28,12 @@ import { readStamps, TimeAndUser } from './stamps.js';
 const TYPING_MS = 250;
 const ONCE = { subject: [], everyMs: NO_REFRESH };
 
+const typedPrefix = keptForViewer<string | null>(null);
+
 export function Changes({ etcd }: { etcd: Etcd }) {
   // Errors are ignored here, because the list meets them too, and shows them.
   const { value: prefixes } = useReading(ONCE, () => etcd.readablePrefixes().catch(() => []));
-  const [typed, setInput] = useState<string | null>(null);
-  const input = typed ?? formatKey(prefixes?.[0] ?? '');
+  const input = typedPrefix.value ?? formatKey(prefixes?.[0] ?? '');
   return (
     <section class="card changes" aria-label={t('Changes')}>
       <div class="toolbar">
@@ -40,7 +42,7 @@ export function Changes({ etcd }: { etcd: Etcd }) {
           aria-label={t('prefix')}
           placeholder={t('prefix')}
           value={input}
-          onInput={(event) => setInput(event.currentTarget.value)}
+          onInput={(event) => (typedPrefix.value = event.currentTarget.value)}
         />
       </div>
       {prefixes ? (

@@ -1,11 +1,12 @@
 /** The tab Files of the data browser. It shows the text files of a node's data directory, one part at a time. */
-import { useMemo, useState } from 'preact/hooks';
+import { useEffect, useMemo, useState } from 'preact/hooks';
 import { escapeHidden } from '../../data/bytes.js';
 import { splitLines } from '../../data/value-format.js';
 import { NO_NODE, type FilePart, type Place } from '../../sources/source.js';
 import { hidesLiveValues, live } from '../../state/data.js';
 import { useReading } from '../../state/reading.js';
 import { source } from '../../state/store.js';
+import { keptForViewer } from '../../state/viewer.js';
 import { t } from '../../texts/translations.js';
 import { formatBytes } from '../formats.js';
 import { Icon } from '../widgets/icon.js';
@@ -17,11 +18,25 @@ import { Shown } from './shown.js';
 import { LINE_HEIGHT } from './value.js';
 
 const FILES_REFRESH_MS = 2_000;
+/** This place lies beyond the end, so the view follows a file that grows. */
+const END: Place = { before: Number.MAX_SAFE_INTEGER };
+
+/** A part of a file, and the first line in view. That line changes while the user scrolls, which needs no redraw. */
+interface Position {
+  readonly place: Place;
+  readonly firstRow: { current: number };
+}
+
+const toPosition = (place: Place): Position => ({ place, firstRow: { current: 0 } });
+
+const choice = keptForViewer<readonly [node: number, path: string]>([NO_NODE, '']);
+/** By path, and not by node, so that the user can compare the same place on several nodes. */
+const positions = keptForViewer<ReadonlyMap<string, Position>>(new Map());
 
 export function Files() {
   const nodes = listNodes();
-  const [[chosenNode, chosenPath], choose] = useState<readonly [number, string]>([NO_NODE, '']);
-  const node = chosenNode || (nodes[0]?.[0] ?? NO_NODE);
+  const [chosenNode, chosenPath] = choice.value;
+  const [node = NO_NODE] = nodes.find(([id]) => id === chosenNode) ?? nodes[0] ?? [];
   const listing = useReading({ subject: [node], everyMs: FILES_REFRESH_MS }, async () =>
     node === NO_NODE ? [] : ((await source.value?.files(node)) ?? []),
   );
@@ -38,7 +53,7 @@ export function Files() {
           <select
             aria-label={t('node')}
             value={node}
-            onChange={(event) => choose([Number(event.currentTarget.value), chosenPath])}
+            onChange={(event) => (choice.value = [Number(event.currentTarget.value), chosenPath])}
           >
             {nodes.map(([id, name]) => (
               <option key={id} value={id}>
@@ -50,7 +65,7 @@ export function Files() {
             aria-label={t('file')}
             value={file?.path}
             hidden={files.length === 0}
-            onChange={(event) => choose([node, event.currentTarget.value])}
+            onChange={(event) => (choice.value = [node, event.currentTarget.value])}
           >
             {files.map(({ path, bytes }) => (
               <option key={path} value={path}>{`${path} (${formatBytes(bytes)})`}</option>
@@ -75,22 +90,28 @@ export function Files() {
 }
 
 function FileText({ node, path }: { node: number; path: string }) {
-  const [place, setPlace] = useState<Place>({ from: 0 });
+  const [position, setPosition] = useState(positions.value.get(path) ?? toPosition({ from: 0 }));
+  useEffect(
+    () => void (positions.value = new Map(positions.value).set(path, position)),
+    [position],
+  );
   // The part stays until the next one arrives, so that the buttons keep their focus.
   const reading = useReading(
-    { subject: [node, path], extent: [place], everyMs: FILES_REFRESH_MS },
-    async () => ({
-      part: await source.value?.readFile(node, path, place),
-      place,
-    }),
+    { subject: [node, path], extent: [position], everyMs: FILES_REFRESH_MS },
+    async () => {
+      const read = (place: Place) => source.value?.readFile(node, path, place);
+      const part = await read(position.place);
+      // On this node, the file may end before the place.
+      return { part: part?.text === '' ? await read(END) : part, position };
+    },
   );
   return (
     <Shown reading={reading}>
-      {({ part, place: shown }) =>
+      {({ part, position: shown }) =>
         part && (
           <>
-            <PartChooser part={part} onChoose={setPlace} />
-            <Lines key={shown} text={part.text} startsAtEnd={'before' in shown} />
+            <PartChooser part={part} onChoose={(place) => setPosition(toPosition(place))} />
+            <Lines key={shown} text={part.text} position={shown} />
           </>
         )
       }
@@ -132,8 +153,7 @@ function PartChooser({
           </button>
         </>
       )}
-      {/* This place lies beyond the end, so the view follows a file that grows. */}
-      <button type="button" onClick={() => onChoose({ before: Number.MAX_SAFE_INTEGER })}>
+      <button type="button" onClick={() => onChoose(END)}>
         {t('end')}
       </button>
       {!isWhole && (
@@ -160,7 +180,7 @@ function PartChooser({
   );
 }
 
-function Lines({ text, startsAtEnd }: { text: string; startsAtEnd: boolean }) {
+function Lines({ text, position }: { text: string; position: Position }) {
   const lines = useMemo(() => splitLines(text.replace(/\n$/, '')), [text]);
   return (
     <LongList
@@ -168,7 +188,8 @@ function Lines({ text, startsAtEnd }: { text: string; startsAtEnd: boolean }) {
       count={lines.length}
       rowHeight={LINE_HEIGHT}
       label={t('contents')}
-      startsAtEnd={startsAtEnd}
+      startsAtEnd={'before' in position.place && position.firstRow.current === 0}
+      firstRow={position.firstRow}
     >
       {(index) => escapeHidden(lines[index] ?? '')}
     </LongList>

@@ -9,12 +9,12 @@ import {
   selectedKey,
   showKey,
   tab,
-  viewer,
   writer,
   type Tab,
 } from '../../state/data.js';
 import { cursor, isOverEtcd, lacksToken, seesCluster, source } from '../../state/store.js';
 import { NEW_KEY, unsavedEdits } from '../../state/unsaved-edits.js';
+import { viewer } from '../../state/viewer.js';
 import { t } from '../../texts/translations.js';
 import { Changes } from './changes.js';
 import { Files } from './files.js';
@@ -24,7 +24,8 @@ import { Replicas } from './nodes.js';
 import { TokenTab } from './token.js';
 
 export function DataView() {
-  const store = source.value?.store ?? null;
+  if (source.value === null) return <p class="empty">{t('loading …')}</p>;
+  const { store } = source.value;
   if (store === null) return <p class="empty">{t('A recording cannot list keys or files.')}</p>;
   if (lacksToken.value) return <TokenTab />;
   const etcd = live.value?.store;

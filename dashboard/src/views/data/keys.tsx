@@ -13,6 +13,7 @@ import {
   mayWrite,
   newKeyPrefix,
   selectedKey,
+  showKey,
   searchInput,
   writableRanges,
   writer,
@@ -61,7 +62,7 @@ export function Keys({ store }: { store: KeyStore }) {
         <section class="card key-list" aria-label={t('Keys')}>
           <Toolbar />
           {isSubstringSearch ? (
-            <Search key={searchText} store={store} searchText={searchText} />
+            <Search key={searchText} store={store} searchText={trimPasted(searchText)} />
           ) : (
             <Shown reading={tree}>
               {(rows) => (
@@ -80,6 +81,19 @@ export function Keys({ store }: { store: KeyStore }) {
         </section>
       </div>
     </LoginGate>
+  );
+}
+
+/** A pasted name often has a space at one end. A key that has that space too is still found. */
+const trimPasted = (text: string): string => text.trim() || text;
+
+/** No list has deleted keys, but the history of a name does. */
+function DeletedKeyButton() {
+  const open = (): void => showKey(parseKey(trimPasted(searchInput.value)) || null);
+  return (
+    <button type="button" class="text" onClick={open}>
+      {t('history of this name, even if deleted')}
+    </button>
   );
 }
 
@@ -171,6 +185,7 @@ function Tree({
             {t('search within keys')}
           </button>
         )}
+        {searchText !== '' && <DeletedKeyButton />}
       </p>
       {count === 0 ? <p class="empty">{t('There are no keys yet.')}</p> : <ColumnHeadings />}
       <LongList
@@ -316,6 +331,7 @@ function Matches({
             {t('search further')}
           </button>
         )}
+        <DeletedKeyButton />
       </p>
       {matches.length > 0 && <ColumnHeadings />}
       <LongList

@@ -8,6 +8,7 @@ import { errorMessage } from '../../sources/messages.js';
 import { Refusal } from '../../sources/proxy-api.js';
 import { openLive } from '../../state/commands.js';
 import { live } from '../../state/data.js';
+import { discardExperiment } from '../../state/sessions.js';
 import { discardEdits } from '../../state/unsaved-edits.js';
 import { t } from '../../texts/translations.js';
 
@@ -62,9 +63,9 @@ export function LoginForm({ note }: { note: string }) {
   const logIn = async (form: HTMLFormElement): Promise<void> => {
     const fields = new FormData(form);
     const user = fields.get('user') as string;
-    // Another user must not see the values that the previous one was editing.
+    // Another user must not see the values that the previous one was editing, or has copied.
     const previousUser = live.value?.api.login.value?.name ?? user;
-    if (user !== previousUser && !discardEdits()) return;
+    if (user !== previousUser && !(discardEdits() && discardExperiment())) return;
 
     await live.value?.api.logIn(user, fields.get('password') as string);
     await openLive();
@@ -100,7 +101,11 @@ export function LogOut() {
   const login = api?.login.value ?? null;
   if (api === undefined || login === null) return null;
   return (
-    <button type="button" class="log-out" onClick={() => discardEdits() && api.logOut()}>
+    <button
+      type="button"
+      class="log-out"
+      onClick={() => discardEdits() && discardExperiment() && api.logOut()}
+    >
       {t('log out {user}', { user: login.name })}
     </button>
   );

@@ -6,6 +6,7 @@ import { compareReplicas, type Comparison } from '../../data/replicas.js';
 import { showKey } from '../../state/data.js';
 import { useReading } from '../../state/reading.js';
 import { frames, isDisconnected, names, source } from '../../state/store.js';
+import { keptForViewer } from '../../state/viewer.js';
 import { t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
 import { Icon } from '../widgets/icon.js';
@@ -30,8 +31,10 @@ interface Search {
 
 const FIRST_PAGE: Page = { from: '', skipped: 0 };
 
+const typedPrefix = keptForViewer('');
+
 export function Replicas() {
-  const [prefix, setPrefix] = useState('');
+  const prefix = typedPrefix.value;
   return (
     <section class="card" aria-label={t('Replicas')}>
       <div class="toolbar">
@@ -40,7 +43,7 @@ export function Replicas() {
           aria-label={t('prefix')}
           placeholder={t('prefix')}
           value={prefix}
-          onInput={(event) => setPrefix(event.currentTarget.value)}
+          onInput={(event) => (typedPrefix.value = event.currentTarget.value)}
         />
       </div>
       {listNodes().length === 0 ? (
@@ -88,6 +91,13 @@ function ReplicaPages({ prefix }: { prefix: string }) {
     <>
       {(pages.length > 0 || next !== null || rows.some(({ differs }) => differs)) && (
         <div class="toolbar">
+          <button
+            type="button"
+            disabled={pages.length === 0 || isSeeking}
+            onClick={leaveFor(() => setPages([]))}
+          >
+            {t('first page')}
+          </button>
           <button
             type="button"
             aria-label={t('previous page')}

@@ -9,6 +9,7 @@ import { NO_REFRESH, useReading } from '../../state/reading.js';
 import { STANDARD_START, view } from '../../state/store.js';
 import { language, t } from '../../texts/translations.js';
 import { Shown } from '../data/shown.js';
+import { OpenButton } from '../shell/files.js';
 import { Languages } from '../widgets/languages.js';
 
 const CLUSTER_SIZES = [1, 3, 4, 5, 7];
@@ -16,8 +17,7 @@ const CLUSTER_SIZES = [1, 3, 4, 5, 7];
 export function Lessons() {
   const builtIn = useReading({ subject: [], everyMs: NO_REFRESH }, loadLessons);
   const startPlayground = (nodes: number): void => {
-    openPlayground({ start: { ...STANDARD_START, nodes } });
-    view.value = 'cluster';
+    if (openPlayground({ start: { ...STANDARD_START, nodes } })) view.value = 'cluster';
   };
   const userLessons = lessons.value.filter(({ link }) => link !== undefined);
   return (
@@ -48,7 +48,10 @@ export function Lessons() {
       </Shown>
       <section>
         <h2>{t('Your own lessons')}</h2>
-        <p class="note">{t('A lesson is a text file. Drop it on this page to open it.')}</p>
+        <p class="row">
+          <span class="note">{t('A lesson is a text file. Drop it on this page to open it.')}</span>
+          <OpenButton />
+        </p>
         <LessonList items={userLessons} />
       </section>
     </div>

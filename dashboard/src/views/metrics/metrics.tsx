@@ -3,16 +3,13 @@
  * that the dashboard has received, so it needs no Prometheus, and also works for the playground and recordings.
  */
 import { useMemo, useState } from 'preact/hooks';
-import type { Frame } from '../../sources/source.js';
 import { cursor, frames, isOverEtcd, isUnmeasured } from '../../state/store.js';
-import { isUnknown } from '../../state/unknown-status.js';
 import { counted, formatNumber, t } from '../../texts/translations.js';
 import { formatTime } from '../formats.js';
 import { Chart } from './chart.js';
-import { computeSeries, type Series } from './series.js';
+import { computeSeries, toPeriod, type Series } from './series.js';
 
 const WINDOW_MS = 60_000;
-const SAMPLE_PERIOD_MS = 500;
 
 /** The series that members of etcd do not report. */
 const NOT_IN_ETCD: ReadonlySet<string> = new Set(['commit time', 'sync time']);
@@ -20,11 +17,10 @@ const NOT_IN_ETCD: ReadonlySet<string> = new Set(['commit time', 'sync time']);
 export function Metrics() {
   const endMs = cursor.value ?? frames.value.at(-1)?.status.atMs ?? 0;
   const { series, times } = useMemo(() => {
-    const samples = sampleFrames(endMs);
-    return {
-      series: computeSeries(samples),
-      times: samples.slice(1).map(({ status }) => status.atMs),
-    };
+    const shown = frames.value.filter(
+      ({ status }) => status.atMs <= endMs && toPeriod(status.atMs) > toPeriod(endMs - WINDOW_MS),
+    );
+    return computeSeries(shown);
   }, [toPeriod(endMs), isUnmeasured.value]);
   const available = series.filter(({ name }) => !(isOverEtcd.value && NOT_IN_ETCD.has(name)));
   return (
@@ -34,18 +30,6 @@ export function Metrics() {
       ))}
     </div>
   );
-}
-
-const toPeriod = (ms: number): number => Math.floor(ms / SAMPLE_PERIOD_MS);
-
-/** The first frame of each period, so that a point keeps its value while the chart moves, and each gap. */
-function sampleFrames(endMs: number): readonly Frame[] {
-  return frames.value
-    .filter(
-      ({ status }, i, all) =>
-        isUnknown(status) || toPeriod(status.atMs) !== toPeriod(all[i - 1]?.status.atMs ?? -1),
-    )
-    .filter(({ status }) => status.atMs <= endMs && status.atMs >= endMs - WINDOW_MS);
 }
 
 function formatValue(value: number | null, unit: Series['unit']): string {

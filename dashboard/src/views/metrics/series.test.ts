@@ -18,7 +18,7 @@ function valuesOf(name: string, samples: readonly Sample[]) {
     const status = { atMs: 1_000 * second, members: [member], proxies: [] };
     return { status: status as unknown as ClusterStatus };
   });
-  return computeSeries(frames).find((series) => series.name === name)?.values;
+  return computeSeries(frames).series.find((series) => series.name === name)?.values;
 }
 
 const whileRecent = <Item>(item: Item): Item[] => Array<Item>(RECENT_MS / 1_000).fill(item);
@@ -49,6 +49,25 @@ test('what a node has counted before it answers again does not look new', () => 
   expect(valuesOf('commit time', samples)).toEqual([null, null]);
 });
 
-test.each(['writes', 'reads', 'queue'])('without a proxy, %s has no value', (name) => {
+test.each(['writes', 'reads', 'failures', 'queue'])('without a proxy, %s has no value', (name) => {
   expect(valuesOf(name, [{}, {}])).toEqual([null]);
+});
+
+test('the queue has its peak, also if no sample or no frame has seen it', () => {
+  const lastHold = (agoMs: number) => ({ requests: 15, durationMs: 90, agoMs });
+  const proxies = [
+    {},
+    { queued: 7 },
+    {},
+    {},
+    { lastHold: lastHold(50) },
+    {},
+    { lastHold: lastHold(550) },
+  ];
+  const frames = proxies.map((proxy, at) => {
+    const status = { atMs: 250 * at, members: [], proxies: [{ up: true, queued: 0, ...proxy }] };
+    return { status: status as unknown as ClusterStatus };
+  });
+  const queue = computeSeries(frames).series.find(({ name }) => name === 'queue');
+  expect(queue?.values).toEqual([7, 15, 0]);
 });

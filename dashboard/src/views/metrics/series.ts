@@ -12,6 +12,8 @@ import type { Unit } from '../../texts/units.js';
 /** A measured duration stays for this long, so that it does not flicker between occasional writes. */
 export const RECENT_MS = 3_000;
 
+const SAMPLE_PERIOD_MS = 500;
+
 /** Null: nothing was measured. */
 type Value = number | null;
 
@@ -19,7 +21,7 @@ export interface Series {
   readonly name: Text;
   readonly unit?: Unit;
   readonly description: Text;
-  /** One value for each sample but the first. */
+  /** One value for each sample. */
   readonly values: readonly Value[];
 }
 
@@ -39,12 +41,42 @@ const currentCounters = ({ status }: Frame): ReadonlyMap<number, CountersStatus>
     ),
   );
 
-/** `samples` are in the order of time. */
-export function computeSeries(samples: readonly Frame[]): readonly Series[] {
-  const perSample = (value: (frame: Frame, before: Frame) => Value): Value[] =>
-    samples.slice(1).map((frame, i) => value(frame, samples[i] ?? frame));
+export const toPeriod = (ms: number): number => Math.floor(ms / SAMPLE_PERIOD_MS);
+
+/** One point of the charts. It stands for the frames `since` the sample `before`, up to its own. */
+interface Sample {
+  readonly frame: Frame;
+  readonly before: Frame;
+  readonly since: readonly Frame[];
+}
+
+/** The first frame of each period, so that a point keeps its value while the chart moves, and each gap. */
+function takeSamples(frames: readonly Frame[]): readonly Sample[] {
+  const samples: Sample[] = [];
+  let last = 0;
+  for (const [index, frame] of frames.entries()) {
+    const before = frames[last] ?? frame;
+    const isSamePeriod = toPeriod(frame.status.atMs) === toPeriod(before.status.atMs);
+    if (index === 0 || (isSamePeriod && !isUnknown(frame.status))) continue;
+    samples.push({ frame, before, since: frames.slice(last + 1, index + 1) });
+    last = index;
+  }
+  return samples;
+}
+
+/** `frames` are in the order of time. */
+export function computeSeries(frames: readonly Frame[]): {
+  readonly times: readonly number[];
+  readonly series: readonly Series[];
+} {
+  const samples = takeSamples(frames);
+  return { times: samples.map(({ frame }) => frame.status.atMs), series: listSeries(samples) };
+}
+
+function listSeries(samples: readonly Sample[]): readonly Series[] {
+  const perSample = (value: (sample: Sample) => Value): Value[] => samples.map(value);
   // Only the simulator knows the messages in flight, and only real nodes measure their syncs.
-  const isPlayground = samples.some(({ status }) => isSimulated(status));
+  const isPlayground = samples.some(({ frame }) => isSimulated(frame.status));
   return [
     {
       name: 'committed',
@@ -71,6 +103,12 @@ export function computeSeries(samples: readonly Frame[]): readonly Series[] {
       values: perSample(rate((frame) => runningProxy(frame)?.reads ?? null)),
     },
     {
+      name: 'failures',
+      unit: 'requests',
+      description: 'requests that have failed in the proxy',
+      values: perSample(increase((frame) => runningProxy(frame)?.failed ?? null)),
+    },
+    {
       name: 'lag',
       unit: 'entries',
       description: 'what the slowest running node lacks half a second after the commit',
@@ -80,44 +118,70 @@ export function computeSeries(samples: readonly Frame[]): readonly Series[] {
       name: 'queue',
       unit: 'requests',
       description: 'requests that wait in the proxy for a leader',
-      values: perSample((frame) => runningProxy(frame)?.queued ?? null),
+      values: perSample(peak(measureQueue)),
     },
     {
       name: 'term',
       description: 'increases with each election',
-      values: perSample(({ status }) => highest(currentReports(status).map(({ term }) => term))),
+      values: perSample(({ frame: { status } }) =>
+        highest(currentReports(status).map(({ term }) => term)),
+      ),
     },
     isPlayground
       ? {
           name: 'in flight',
           unit: 'messages',
           description: 'messages on their way between processes',
-          values: perSample((frame) => frame.status.flights.length),
+          values: perSample(peak((frame) => frame.status.flights.length)),
         }
       : {
           name: 'sync time',
           unit: 'ms',
           description: 'disk sync time of the slowest node',
-          values: perSample(whileRecent(computeSyncTime)),
+          values: perSample(whileRecent(peak(computeSyncTime))),
         },
   ];
 }
 
-/** The increase per second. A restart resets a counter, so a decrease counts as 0. */
-function rate(counter: (frame: Frame) => Value) {
-  return (frame: Frame, before: Frame): Value => {
+/** A restart resets a counter, so a decrease counts as 0. */
+function increase(counter: (frame: Frame) => Value) {
+  return ({ frame, before }: Sample): Value => {
     const [to, from] = [counter(frame), counter(before)];
-    if (to === null || from === null) return null;
-    return Math.max(0, ((to - from) * 1_000) / Math.max(1, frame.status.atMs - before.status.atMs));
+    return to === null || from === null ? null : Math.max(0, to - from);
   };
 }
 
-/** Repeats the last measurement for `RECENT_MS`. The result must be called with the frames in their order. */
-function whileRecent(measure: (frame: Frame, before: Frame) => Value) {
+/** The increase per second. */
+function rate(counter: (frame: Frame) => Value) {
+  return (sample: Sample): Value => {
+    const added = increase(counter)(sample);
+    const ms = Math.max(1, sample.frame.status.atMs - sample.before.status.atMs);
+    return added === null ? null : (added * 1_000) / ms;
+  };
+}
+
+/** The highest value since the sample before. A failover is often shorter than the time between two samples. */
+function peak(gauge: (frame: Frame, before: Frame) => Value) {
+  return ({ since, before }: Sample): Value =>
+    highest(since.flatMap((frame) => gauge(frame, before) ?? []));
+}
+
+/** A queue can even fill and empty between two frames. The proxy then still tells its greatest length. */
+function measureQueue(frame: Frame, before: Frame): Value {
+  const proxy = runningProxy(frame);
+  if (proxy === undefined) return null;
+  const { queued, lastHold } = proxy;
+  const isNew = lastHold && frame.status.atMs - lastHold.agoMs > before.status.atMs;
+  return isNew ? Math.max(queued, lastHold.requests) : queued;
+}
+
+/** Repeats the last measurement for `RECENT_MS`. The result must be called with the samples in their order. */
+function whileRecent(measure: (sample: Sample) => Value) {
   let last = { value: 0, atMs: -Infinity };
-  return (frame: Frame, before: Frame): Value => {
+  return (sample: Sample): Value => {
+    const { frame } = sample;
     const { atMs } = frame.status;
-    const value = measure(frame, before);
+    const value = measure(sample);
     if (value !== null) last = { value, atMs };
     else if (isUnknown(frame.status)) last = { value: 0, atMs: -Infinity };
     return atMs - last.atMs <= RECENT_MS ? last.value : null;
@@ -125,7 +189,7 @@ function whileRecent(measure: (frame: Frame, before: Frame) => Value) {
 }
 
 /** The average time of the commits between two frames. */
-function computeCommitTime(frame: Frame, before: Frame): Value {
+function computeCommitTime({ frame, before }: Sample): Value {
   const earlier = currentCounters(before);
   let [commits, ms] = [0, 0];
   for (const [node, now] of currentCounters(frame)) {
@@ -143,7 +207,7 @@ function computeSyncTime(frame: Frame): Value {
 }
 
 /** Compares with the sample before. The reports of one sample are of different moments, which would look like lag. */
-function computeLag({ status }: Frame, before: Frame): Value {
+function computeLag({ frame: { status }, before }: Sample): Value {
   const committed = commitIndex(before);
   if (committed === null) return null;
   return highest(

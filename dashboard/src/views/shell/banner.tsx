@@ -7,8 +7,8 @@ import { phrase, type Phrase } from '#core/events/phrase.js';
 import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
 import { describeCuts, named } from '#simulator/playground/index.js';
 import { isStandalone } from '../../state/assets.js';
-import { applyAction, dashboardUrl, openLive } from '../../state/commands.js';
-import { isSimulated } from '../../state/consistent-view.js';
+import { applyAction, dashboardUrl, openLive, openPlayground } from '../../state/commands.js';
+import { hasFailed, isSimulated } from '../../state/consistent-view.js';
 import {
   controlsNodes,
   cursor,
@@ -20,7 +20,9 @@ import {
   isUnmeasured,
   lesson,
   sourceKind,
-  names,
+  allNames,
+  rulesOff,
+  STANDARD_START,
   showToast,
   silentMs,
   sourceError,
@@ -72,7 +74,8 @@ export function Banner() {
       {faults.length > 0 && (
         <p class="banner warning" role="status">
           <b>{t('faults are active')}</b>
-          <span>{faults.map((fault) => named(translate(fault), names.value)).join(' · ')}</span>
+          <span>{faults.map((fault) => named(translate(fault), allNames.value)).join(' · ')}</span>
+          {controlsNodes.value && <RestartNote status={status} />}
           {controlsNodes.value && (
             <button type="button" onClick={() => void applyAction({ type: 'heal' })}>
               {t('remove all faults')}
@@ -81,16 +84,48 @@ export function Banner() {
         </p>
       )}
       <p class="toast" aria-live="polite">
-        {toast.value === null ? '' : named(toast.value, names.value)}
+        {toast.value === null ? '' : named(toast.value, allNames.value)}
       </p>
     </div>
   );
 }
 
+/** A real node that has stopped writing gets a new process when the faults are removed. */
+function RestartNote({ status }: { status: ClusterStatus | undefined }) {
+  const failed = sourceKind.value === 'live' ? (status?.members.filter(hasFailed) ?? []) : [];
+  if (failed.length === 0) return null;
+  const names = failed.map(({ name }) => name).join(', ');
+  return <b>{t('Removing them restarts {names}.', { names })}</b>;
+}
+
+/** The cluster of a lesson stays after its end, also in a link or a recording. Its rule must stay in sight too. */
+function RuleNotice() {
+  return (
+    <p class="banner bad rule-notice" role="status">
+      <b>{t('A rule is off, so these nodes can lose data or give wrong answers.')}</b>
+      <code>{rulesOff.value.join(', ')}</code>
+      <button type="button" onClick={() => openPlayground({ start: STANDARD_START })}>
+        {t('new playground with all rules')}
+      </button>
+    </p>
+  );
+}
+
+/** What the user must know about the source in every view. It stays in sight while a phone scrolls. */
+export function SourceNotices() {
+  if (view.value === 'lessons') return null;
+  return (
+    <div class="source-notices">
+      <SourceNotice />
+      {rulesOff.value.length > 0 && <RuleNotice />}
+    </div>
+  );
+}
+
 /** A simulated or recorded cluster looks like the real one. This says which is shown, and leads back. */
-export function SourceNotice() {
+function SourceNotice() {
   const kind = sourceKind.value;
-  if (isStandalone || kind === null || kind === 'live' || view.value === 'lessons') return null;
+  if (isStandalone || kind === null || kind === 'live') return null;
   return (
     <p class="banner source-notice" role="status">
       <b>{t(kind === 'playground' ? 'Simulated nodes and data' : 'A recording of the past')}</b>
@@ -104,7 +139,7 @@ export function SourceNotice() {
 async function returnToLive(): Promise<void> {
   if (!(await openLive())) showToast(t('the live cluster is not available'));
   // With the link of a playground in the address, a reload would open that playground again.
-  else if (location.hash.startsWith('#s=')) history.replaceState(null, '', dashboardUrl());
+  else if (location.hash.startsWith('#s=')) history.replaceState(history.state, '', dashboardUrl());
 }
 
 function DivergenceAlarm({ status }: { status: ClusterStatus | undefined }) {
@@ -186,7 +221,7 @@ export function SafetyLight() {
   if (status === undefined || status.examined === 0) return null;
   const isBroken = status.broken !== undefined || status.health?.statesDiffer === true;
   // A mutant can do harm that these properties do not cover, such as a stale read.
-  if (!isBroken && lesson.value?.ruleOff === true) return null;
+  if (!isBroken && rulesOff.value.length > 0) return null;
   // The checks of a running cluster are a detail, until one fails.
   if (!isBroken && !isSimulated(status) && !isDetailed.value) return null;
   const [severity, text] = isBroken ? ['bad', t('a property is broken')] : describeChecks(status);
@@ -206,7 +241,7 @@ function describeChecks(status: ClusterStatus): readonly [Severity, string] {
   const all = status.members.length;
   const up = status.members.filter(({ state }) => state === 'up').length;
   if (up === 0) return ['', t('no node answers')];
-  if (isSimulated(status)) return ['good', t('all properties hold')];
+  if (isSimulated(status)) return ['good', t('votes and logs: all properties hold')];
   if (up === all && status.health?.serves === true) return ['good', t('no violation seen')];
   return ['', t('nodes checked: {up} of {all}', { up, all })];
 }

@@ -5,7 +5,15 @@
 import { errorMessage } from '../../sources/messages.js';
 import { exportRecording, showRecording } from '../../state/commands.js';
 import { openLessonFile } from '../../state/lesson-sharing.js';
-import { fileError, frames, lacksToken, source, sourceKind } from '../../state/store.js';
+import {
+  fileError,
+  frames,
+  lacksToken,
+  showToast,
+  source,
+  sourceKind,
+  toast,
+} from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { saveFile } from '../sharing.js';
 
@@ -13,6 +21,7 @@ const RECORDING_START = '{"relevo"';
 
 async function openFile(file: File): Promise<void> {
   fileError.value = null;
+  showToast(t('loading …'));
   try {
     const beginning = await file.slice(0, RECORDING_START.length).text();
     if (beginning === RECORDING_START || file.name.endsWith('.jsonl')) await showRecording(file);
@@ -20,6 +29,7 @@ async function openFile(file: File): Promise<void> {
   } catch (error) {
     fileError.value = errorMessage(error);
   }
+  toast.value = null;
 }
 
 /** Opens dropped files. Without these listeners the browser would leave the dashboard to show the file. */
@@ -75,20 +85,26 @@ export function FileButtons() {
   return (
     <>
       {sourceKind.value !== 'recording' && frames.value.length > 0 && <SaveButtons />}
-      <label class="button" title={t('open a saved recording, or a lesson')}>
-        {t('open')}
-        <input
-          class="unseen"
-          type="file"
-          accept=".jsonl,.md,.txt,.scenario"
-          onChange={({ currentTarget }) => {
-            const [file] = currentTarget.files ?? [];
-            if (file !== undefined) void openFile(file);
-            // Otherwise the input sends no event if the user opens the same file again.
-            currentTarget.value = '';
-          }}
-        />
-      </label>
+      <OpenButton />
     </>
+  );
+}
+
+export function OpenButton() {
+  return (
+    <label class="button" title={t('open a saved recording, or a lesson')}>
+      {t('open')}
+      <input
+        class="unseen"
+        type="file"
+        accept=".jsonl,.md,.txt,.scenario"
+        onChange={({ currentTarget }) => {
+          const [file] = currentTarget.files ?? [];
+          if (file !== undefined) void openFile(file);
+          // Otherwise the input sends no event if the user opens the same file again.
+          currentTarget.value = '';
+        }}
+      />
+    </label>
   );
 }

@@ -3,7 +3,9 @@
  * hold, and the buttons that lead into the playground.
  */
 import { LiveSource } from '../../sources/live-source.js';
-import { forkLive, openPlayground, shareLink } from '../../state/commands.js';
+import { markEntry } from '../../state/address.js';
+import { forkLive, shareLink, showPlayground } from '../../state/commands.js';
+import { waitingExperiment } from '../../state/sessions.js';
 import {
   isDisconnected,
   isHelpOpen,
@@ -16,7 +18,6 @@ import {
   showsDetails,
   showToast,
   source,
-  STANDARD_START,
   view,
   type View,
 } from '../../state/store.js';
@@ -45,6 +46,8 @@ export function Header() {
     open instanceof LiveSource ? [open.about.cluster, open.about.proxy].join(' ') : undefined;
   const presentKind = isDisconnected.value ? 'disconnected' : sourceKind.value;
   const kind = isReplay.value ? 'replay' : presentKind;
+  const hasSourceButtons =
+    sourceKind.value !== 'live' || showsDetails.value || waitingExperiment.value !== null;
   return (
     <header>
       <h1 title={tooltip}>
@@ -66,9 +69,7 @@ export function Header() {
         ))}
       </nav>
       {!isOverEtcd.value && <SafetyLight />}
-      {!isPresenting.value && (sourceKind.value !== 'live' || showsDetails.value) && (
-        <SourceButtons />
-      )}
+      {!isPresenting.value && hasSourceButtons && <SourceButtons />}
       {!isPresenting.value && <LogOut />}
       <button
         type="button"
@@ -105,7 +106,7 @@ function SourceButtons() {
         </button>
       )}
       {openKind !== 'playground' && (
-        <button type="button" onClick={() => openPlayground({ start: STANDARD_START })}>
+        <button type="button" onClick={showPlayground}>
           {t('playground')}
         </button>
       )}
@@ -113,7 +114,7 @@ function SourceButtons() {
         <button
           type="button"
           onClick={() => void share()}
-          title={t('create a link that opens the current state')}
+          title={t('create a link that opens the shown moment')}
         >
           {t('link')}
         </button>
@@ -126,5 +127,6 @@ async function share(): Promise<void> {
   const shared = await shareLink();
   if (shared === null) return;
   await copyLink(shared.url);
+  markEntry();
   showToast(t('link copied, also in the address bar; state {hash}', { hash: shared.hash }));
 }

@@ -21,6 +21,8 @@ interface Props {
   readonly getKey?: (index: number) => string;
   /** Shows the last row, also while rows are added, until the user takes over. */
   readonly startsAtEnd?: boolean;
+  /** The list begins at this row, and notes here where the user has scrolled to. */
+  readonly firstRow?: { current: number };
   readonly children: (index: number) => ComponentChildren;
 }
 
@@ -31,6 +33,7 @@ export function LongList({
   class: css = '',
   getKey = String,
   startsAtEnd = false,
+  firstRow,
   children,
 }: Props) {
   const scroller = useRef<HTMLDivElement>(null);
@@ -41,6 +44,7 @@ export function LongList({
     getItemKey: getKey,
     getScrollElement: () => scroller.current,
     estimateSize: () => rowHeight,
+    initialOffset: (firstRow?.current ?? 0) * rowHeight,
     overscan: EXTRA_ROWS,
     observeElementRect,
     observeElementOffset,
@@ -60,6 +64,8 @@ export function LongList({
   });
   const release = (): void => void (staysAtEnd.current = false);
   const rows = virtualizer.getVirtualItems();
+  if (firstRow && virtualizer.isScrolling && !staysAtEnd.current)
+    firstRow.current = virtualizer.range?.startIndex ?? 0;
   return (
     <div
       ref={scroller}

@@ -332,6 +332,8 @@ export interface ProxyStatus {
   routes: RouteStatus[];
   /** It is absent if no request has waited for a leader yet. */
   lastHold?: QueueHold | undefined;
+  /** The reads and writes since the start of the proxy that were not done, or whose outcome is unknown. */
+  failed?: number | undefined;
 }
 
 /** One node, as a proxy sees it. */
@@ -2776,6 +2778,7 @@ function createBaseProxyStatus(): ProxyStatus {
     lastFailover: undefined,
     routes: [],
     lastHold: undefined,
+    failed: undefined,
   };
 }
 
@@ -2807,6 +2810,9 @@ export const ProxyStatus: MessageFns<ProxyStatus> = {
     }
     if (message.lastHold !== undefined) {
       QueueHold.encode(message.lastHold, writer.uint32(74).fork()).join();
+    }
+    if (message.failed !== undefined) {
+      writer.uint32(80).uint64(message.failed);
     }
     return writer;
   },
@@ -2894,6 +2900,14 @@ export const ProxyStatus: MessageFns<ProxyStatus> = {
             }
 
             message.lastHold = QueueHold.decode(reader, reader.uint32());
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.failed = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -16,7 +16,7 @@ import {
   cursor,
   frame,
   sourceKind,
-  names,
+  allNames,
   nodeName,
   scene,
   visibleLines,
@@ -237,7 +237,7 @@ function VoteReply({ line, positions }: { line: FeedLine; positions: Positions }
       class={`answer ${vote.granted ? 'yes' : 'no'} ${vote.preVote ? 'pre' : ''}`}
       transform={`translate(${x} ${y})`}
     >
-      <title>{`${nodeName(node)} ${named(formatEvent(line), names.value)}`}</title>
+      <title>{`${nodeName(node)} ${named(formatEvent(line), allNames.value)}`}</title>
       <circle r={9} />
       <text dy="0.36em">{vote.granted ? '✓' : '✗'}</text>
     </g>

@@ -3,21 +3,16 @@
  * The browser would then give the focus to the page. Here it goes to what surrounds the button, until that returns.
  */
 
-/** The button that was last pressed with a key, and then its ancestors. It is empty once the user has moved on. */
+/** The button that the keyboard has reached, and then its ancestors. It is empty once the user has moved on. */
 let path: readonly HTMLElement[] = [];
 
 export function keepFocus(): void {
-  addEventListener(
-    'click',
-    (event) => {
-      const elements = event.composedPath().filter((each) => each instanceof HTMLElement);
-      // `detail` counts the clicks of a mouse.
-      path = event.detail === 0 && elements[0] === document.activeElement ? elements : [];
-    },
-    { capture: true },
-  );
-  addEventListener('focusin', ({ target }) => {
-    if (!path.some((each) => each === target)) path = [];
+  addEventListener('pointerdown', () => (path = []));
+  addEventListener('focusin', (event) => {
+    const elements = event.composedPath().filter((each) => each instanceof HTMLElement);
+    const [target] = elements;
+    if (target !== undefined && !path.includes(target))
+      path = target.matches('button:focus-visible') ? elements : [];
   });
   new MutationObserver(refocus).observe(document.body, {
     subtree: true,
@@ -27,8 +22,12 @@ export function keepFocus(): void {
 }
 
 function refocus(): void {
-  const nearest = path.find((each) => each.isConnected && !each.matches(':disabled'));
-  if (nearest === undefined || nearest === document.activeElement) return;
-  if (nearest.tabIndex < 0) nearest.tabIndex = -1;
-  nearest.focus({ preventScroll: true });
+  for (const element of path) {
+    if (!element.isConnected || element.matches(':disabled')) continue;
+    if (element === document.activeElement) return;
+    if (element.tabIndex < 0) element.tabIndex = -1;
+    element.focus({ preventScroll: true });
+    // An element without a box of its own takes no focus.
+    if (element === document.activeElement) return;
+  }
 }

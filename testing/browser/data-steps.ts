@@ -228,6 +228,7 @@ export async function expectRightsEnforced(site: Site): Promise<void> {
   await logIn('root', 'secret');
   await page.getByRole('button', { name: /^secret\// }).waitFor();
   await page.reload();
+  await watched.press('Cluster');
   await watched.leader();
   await watched.press('Data');
   await watched.press('Users');

@@ -35,8 +35,10 @@ needsChromium('the dashboard', () => {
         for (let i = 0; i < 25; i += 1) await watched.page.keyboard.press('ArrowLeft');
         const back = Number(await slider.inputValue());
         expect(back).toBeLessThan(newest);
+        watched.page.once('dialog', (dialog) => void dialog.accept());
         await watched.press('continue here');
         await watched.page.getByText('continuing from this moment').waitFor();
+        await watched.press('pause playback');
         const { url, hash } = await shared(watched);
         expect(hash).toMatch(/^[0-9a-f]{8,}$/);
 

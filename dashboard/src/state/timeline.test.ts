@@ -130,3 +130,15 @@ test('after two hours, each moment has a frame of at most 20 s before', () => {
   expect(all[0]).toBe(0);
   expect(Math.max(...all.map((atMs, at) => atMs - (all[at - 1] ?? 0)))).toBeLessThan(20_000);
 });
+
+test('thinning keeps the peak of the queue, and the name of a node that was removed', () => {
+  const timeline = new Timeline();
+  for (let at = 0; at < 4_000; at += 1) {
+    const members = at === 0 ? [{ ...memberOf(1, 'leader', 1), name: 'ada' }] : [];
+    const proxies = [{ queued: { 500: 3, 501: 15, 502: 4 }[at] ?? 0 }];
+    timeline.add({ status: { ...frameAt(at, ...members).status, proxies } as ClusterStatus });
+  }
+  expect(timeline.frames.length).toBeLessThan(3_500);
+  expect(timeline.frames.map(({ status }) => status.proxies[0]?.queued)).toContain(15);
+  expect(timeline.names.get(1)).toBe('ada');
+});

@@ -134,7 +134,7 @@ function findContext(lines: readonly ComparedLine[], index: number): number[] {
   return context.filter((at) => lines[at]?.kind === 'context');
 }
 
-/** A long line is shortened around its changes. Compared with an unrelated line, it would lose the place that matters. */
+/** A long line is shortened around its changes. Beside an unrelated line, it would lose the place that matters. */
 function chooseCounterpart({ text, counterpart, others = [] }: ComparedLine): string | undefined {
   if (text.length <= PART_LENGTH_MAX) return counterpart;
   const likeness = (other: string): number => {

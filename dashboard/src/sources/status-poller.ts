@@ -83,7 +83,7 @@ export class StatusPoller {
         if (this.#cursor === '') void this.#loadPast();
         batch(() => this.#receive(update, startedAt));
       } catch (error) {
-        if (!signal.aborted) this.#reportFailure(error);
+        this.#reportFailure(error, signal);
         nextAt = startedAt + RETRY_MS;
       }
       await new Promise((resolve) => setTimeout(resolve, Math.max(0, nextAt - performance.now())));
@@ -131,7 +131,8 @@ export class StatusPoller {
     this.#reportIfOld();
   }
 
-  #reportFailure(error: unknown): void {
+  #reportFailure(error: unknown, { aborted }: AbortSignal): void {
+    if (aborted) return;
     const refusal = error instanceof Refusal ? error : null;
     this.#listener.error(refusal?.message ?? null);
     if (refusal?.isUnauthorised === true) this.#listener.accessEnded();

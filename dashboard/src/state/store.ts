@@ -80,7 +80,7 @@ export const lesson = signal<OpenLesson | null>(null);
 /** The `sessionStorage` key of the token that allows the dashboard to see or change a running cluster. */
 export const TOKEN_KEY = 'relevo-token';
 
-/** Derives a signal from the timeline. `read` must return a new object after a change, because signals compare by identity. */
+/** Derives a signal from the timeline. Signals compare by identity, so a change needs a new object. */
 function fromTimeline<Value>(read: () => Value) {
   return computed(() => {
     // Reading the signal subscribes to it.

@@ -50,14 +50,18 @@ interface Sample {
   readonly since: readonly Frame[];
 }
 
-/** The first frame of each period, so that a point keeps its value while the chart moves, and each gap. */
+/**
+ * Takes the first frame of each period, so that a point keeps its value while the chart moves. It also takes each gap,
+ * and the frame before it, so that no measurement is drawn inside the gap.
+ */
 function takeSamples(frames: readonly Frame[]): readonly Sample[] {
   const samples: Sample[] = [];
   let last = 0;
   for (const [index, frame] of frames.entries()) {
     const before = frames[last] ?? frame;
     const isSamePeriod = toPeriod(frame.status.atMs) === toPeriod(before.status.atMs);
-    if (index === 0 || (isSamePeriod && !isUnknown(frame.status))) continue;
+    const touchesGap = frames.slice(index, index + 2).some(({ status }) => isUnknown(status));
+    if (index === 0 || (isSamePeriod && !touchesGap)) continue;
     samples.push({ frame, before, since: frames.slice(last + 1, index + 1) });
     last = index;
   }

@@ -8,17 +8,21 @@ let path: readonly HTMLElement[] = [];
 
 export function keepFocus(): void {
   addEventListener('pointerdown', () => (path = []));
-  addEventListener('focusin', (event) => {
-    const elements = event.composedPath().filter((each) => each instanceof HTMLElement);
-    const [target] = elements;
-    if (target !== undefined && !path.includes(target))
-      path = target.matches('button:focus-visible') ? elements : [];
-  });
+  addEventListener('focusin', (event) => follow(event, 'button:focus-visible'));
+  // A button that got the focus in another way counts as soon as a key is pressed on it.
+  addEventListener('keydown', (event) => follow(event, 'button'));
   new MutationObserver(refocus).observe(document.body, {
     subtree: true,
     childList: true,
     attributeFilter: ['disabled'],
   });
+}
+
+function follow(event: Event, selector: string): void {
+  const elements = event.composedPath().filter((each) => each instanceof HTMLElement);
+  const [target] = elements;
+  if (target !== undefined && !path.includes(target))
+    path = target.matches(selector) ? elements : [];
 }
 
 function refocus(): void {

@@ -244,8 +244,27 @@ test.each<[string, Partial<AuthChange>[], string]>([
   for (const each of changes) change(node.store, each);
   node.finish(verifierOf('ada'));
   node.commit();
+  if (code !== '') {
+    node.parts.passwords.tick(node.store.auth, node.now);
+    node.finish(null);
+  }
   expect(node.codes).toEqual([code]);
   expect(node.store.auth.logins.all()).toHaveLength(code === '' ? 1 : 0);
+});
+
+test('a login succeeds if its password is set again to itself before the commit', () => {
+  const node = new Node();
+  node.ask(RequestKind.login, login('ada'));
+  change(node.store, { change: 'set-password', user: 'ada', verifier: verifierOf('again') });
+  node.finish(verifierOf('ada'));
+  node.commit();
+  expect(node.codes).toEqual([]);
+  expect(node.parts.passwords.deadline).toBeLessThanOrEqual(node.now);
+  node.parts.passwords.tick(node.store.auth, node.now);
+  expect(node.jobs).toMatchObject([{ verifier: verifierOf('again') }]);
+  node.finish(verifierOf('again'));
+  node.commit();
+  expect(node.codes).toEqual(['']);
 });
 
 test('a client can neither write a login, nor store a hash that is invalid or too expensive', () => {

@@ -52,8 +52,8 @@ const HASH_JOB_USER = '';
 export class PasswordChecks {
   readonly #dependencies: PasswordDependencies;
   readonly #queue: PasswordJobs['waiting'];
-  /** The tokens of the logins that are proposed. The log has only their digests. */
-  readonly #tokens = new WeakMap<LogIn, string>();
+  /** The logins that are proposed. The log has only the digests of their tokens. */
+  readonly #checked = new WeakMap<LogIn, { token: string; request: PasswordRequest }>();
   /** The finished hashes. The key is the object of the request, so a copy of it finds no hash. */
   readonly #verifiers = new WeakMap<Request, string>();
   #timeoutCheckAt = Infinity;
@@ -153,13 +153,18 @@ export class PasswordChecks {
 
   /** Answers a login whose entry is applied, with the token or a refusal. */
   answerLogin(proposal: Proposal, login: LogIn, result: Applied): void {
-    if (result.kind === 'refused')
+    const checked = this.#checked.get(login);
+    if (result.kind === 'refused' && result.code === 'login-failed' && checked !== undefined) {
+      // The password was right, but was set anew before this entry, perhaps to itself. The next tick checks it again.
+      this.#add(checked.request);
+      this.#deadline = this.#timeoutCheckAt = 0;
+    } else if (result.kind === 'refused')
       this.#refuseLogin(proposal, login.user, proposal.address, result);
     if (result.kind !== 'logged-in') return;
     this.#audit(login.user, proposal.address, null);
     const response = {
       header: { revision: result.revision },
-      token: this.#tokens.get(login) ?? '',
+      token: checked?.token ?? '',
     };
     const payload = encode(AuthenticateResponse, response);
     this.#dependencies.replies.response(proposal, payload, /* linearizable */ true);
@@ -202,14 +207,17 @@ export class PasswordChecks {
 
     const { address = '', certificate } = request.caller ?? {};
     const expiresAt = now + effectiveTimeoutMs(request, config.readTimeoutMs);
-    const rejected = this.#queue.add({ ...task, source, address, certificate, expiresAt });
+    if (this.#add({ ...task, source, address, certificate, expiresAt })) this.#schedule(auth, now);
+  }
+
+  /** Returns whether the request waits. A full queue rejects either this request or an older one. */
+  #add(request: PasswordRequest): boolean {
+    const rejected = this.#queue.add(request);
     if (rejected !== null) {
       const message = 'too many passwords wait for their check; send it again in a moment.';
-      replies.notDone(rejected.source, 'overloaded', message);
+      this.#dependencies.replies.notDone(rejected.source, 'overloaded', message);
     }
-
-    // A full queue rejects either this request or an older request. In the first case there is no new job to start.
-    if (rejected?.source !== source) this.#schedule(auth, now);
+    return rejected?.source !== request.source;
   }
 
   /** Starts the jobs that may run now, and sets the deadline for the requests that still wait. */
@@ -222,12 +230,13 @@ export class PasswordChecks {
     this.#deadline = Math.min(this.#timeoutCheckAt, resumeAt);
   }
 
-  #proposeLogin({ source, user, address }: PasswordRequest, authRevision: number): void {
+  #proposeLogin(request: PasswordRequest, authRevision: number): void {
+    const { source, user, address } = request;
     const { passwords, digest } = this.#dependencies.ports;
     if (passwords === undefined) throw new Error('a password was checked without a port for it.');
     const token = passwords.newToken();
     const login = { kind: 'login', user, digest: digest(token), checkedAt: authRevision } as const;
-    this.#tokens.set(login, token);
+    this.#checked.set(login, { token, request });
     this.#dependencies.proposals.add(login, source, address);
   }
 

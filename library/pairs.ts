@@ -148,3 +148,8 @@ export function toPair(pair: KeyValue<Uint8Array>): Pair {
   const value = Buffer.from(pair.value);
   return new DecodedPair(key, value, createRevision, modRevision, version, lease);
 }
+
+/** Returns a copy that looks like a permanent key. */
+export function withoutLease({ key, value, createRevision, modRevision, version }: Pair): Pair {
+  return new DecodedPair(key, value, createRevision, modRevision, version, 0);
+}

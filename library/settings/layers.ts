@@ -14,6 +14,8 @@ export interface Source {
   readonly isOptional: boolean;
   /** Whether a follower also gets the changes of its keys that expire. */
   readonly followsExpiring?: true;
+  /** Whether its reader trusts the keys that expire. A read-only cluster then refuses the read if one has ended. */
+  readonly trustsExpiring?: true;
 }
 
 export interface Setting {
@@ -31,6 +33,8 @@ export interface Snapshot {
   readonly parts: readonly { readonly source: Source; readonly pairs: readonly Pair[] }[];
 }
 
+const SLASH = 0x2f;
+
 export const quoteKey = (key: Data): string => quoteText(Buffer.from(key).toString());
 
 /** Throws a `TypeError` if one of `optional` is not among `prefixes`. */
@@ -47,14 +51,16 @@ export const selectorOf = ({ prefix }: Source): { all: true } | { prefix: Data }
   prefix.length === 0 ? { all: true } : { prefix };
 
 /**
- * The first read chooses the revision, unless `options` does. Use only the permanent pairs: the time of another one may
- * have ended.
+ * The first read chooses the revision, unless `options` does. Without `trustsExpiring`, use only the permanent pairs:
+ * the time of another one may have ended.
  */
 export function readSnapshot(
   keys: Keys,
   sources: readonly Source[],
   options: ReadOptions = {},
 ): Promise<Snapshot> {
+  if (sources.some(({ trustsExpiring }) => trustsExpiring))
+    return readParts(keys, sources, options);
   return readListing(keys, options, (each) => readParts(keys, sources, each));
 }
 
@@ -75,12 +81,17 @@ async function readParts(
 
 export const isPermanent = ({ lease }: Pair): boolean => lease === 0;
 
+/** Consul's web page makes such keys. They are no settings. */
+export const isFolder = ({ key, value }: Pick<Pair, 'key' | 'value'>): boolean =>
+  value.length === 0 && key.at(-1) === SLASH;
+
 /** Throws a SettingsError for a prefix without keys that is not optional, and for bytes that are not UTF-8. */
 export function toLayers({ parts }: Pick<Snapshot, 'parts'>): Layer[] {
   return parts.map(({ source: { prefix, isOptional }, pairs }) => {
-    const permanent = pairs.filter(isPermanent);
+    const named = pairs.filter((pair) => !isFolder(pair));
+    const permanent = named.filter(isPermanent);
     if (permanent.length === 0 && !isOptional) {
-      const which = pairs.length === 0 ? 'no key' : 'no key without a time to live or a lease';
+      const which = named.length === 0 ? 'no key' : 'no key without a time to live or a lease';
       const text = `${which} has the prefix ${quoteKey(prefix)}; check its spelling, or mark it as optional`;
       throw new SettingsError(Buffer.from(prefix).toString(), text, 'key-not-found');
     }

@@ -29,7 +29,8 @@ test('a watch outlives the loss of the majority, and passes SIGTERM on to its co
   await until('the file follows', () => read('app.env') === 'port=2\n');
 
   watching.child.kill('SIGTERM');
-  expect((await watching).status).toBe(143);
+  await watching;
+  expect(watching.child.signalCode).toBe('SIGTERM');
   expect(read('log')).toBe('TERM\n');
   // A short command would have given up, or said that it waits.
   expect(notes).not.toContain('relevo: ');

@@ -1,4 +1,5 @@
 /** `relevo read-only` on real processes, and the move to other hosts of docs/backup.md. */
+import { readSnapshot } from '#library/settings/layers.js';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -88,6 +89,20 @@ test('a due key stops no list and no settings, and other reads of it wait only i
   const table = await relevo(['ls', 'shop/', ...patient], { environment, isTerminal: true });
   expect(table.out).toMatch(/later .* (1h 0m|59m \d+s)\n.*token .* ended\n/);
   expect((await run('export', 'shop/', '--format=env', ...patient)).out).toBe('host=db\n');
+  for (const format of ['text', 'json']) {
+    const services = await run(
+      'export',
+      'shop/',
+      '--expiring',
+      `--format=${format}`,
+      '--timeout=1s',
+    );
+    expect([services.out, services.err]).toEqual(['', expect.stringContaining('read-only')]);
+  }
+  const source = { prefix: 'shop/', isOptional: true, trustsExpiring: true } as const;
+  await expect(readSnapshot(client, [source], { timeoutMs: 300 })).rejects.toMatchObject({
+    code: 'read-only',
+  });
   const program = ['run', 'shop/', ...patient, '--', 'sh', '-c', 'echo $HOST$TOKEN'];
   expect((await spawnRelevo(program, { environment })).out).toBe('db\n');
 

@@ -55,6 +55,80 @@ test.each([
   expect((await run(`export base/ live/ --format ${format}`)).out).toBe(expected);
 });
 
+test.each([
+  ['json', '{\n  "db/host": "a",\n  "empty": "",\n  "full/": "b"\n}\n'],
+  ['shell', "export DB_HOST='a'\nexport EMPTY=''\nexport FULL_='b'\n"],
+])('as %s, an empty key that ends with a slash is no setting', async (format, expected) => {
+  await put({ 'a/': '', 'a/db/': '', 'a/db/host': 'a', 'a/empty': '', 'a/full/': 'b', 'b/': '' });
+  expect((await run(`export a/ --format ${format}`)).out).toBe(expected);
+  expect((await run(`export b/ --format ${format}`)).err).toContain('no key has the prefix');
+});
+
+describe('--format docker', () => {
+  test('writes each value as it is', async () => {
+    await put({ 'a/db/url': ` "a" 'b' $c #d \\n `, 'a/empty': '' });
+    expect((await run('export a/ --format docker')).out).toBe(
+      `DB_URL= "a" 'b' $c #d \\n \nEMPTY=\n`,
+    );
+  });
+
+  test.each([
+    ['x', 'a\nLD_PRELOAD=b', 'has a line break'],
+    ['x', 'a\r', 'has a line break'],
+    ['x', 'a\0', 'zero byte'],
+    ['x', 'ü'.repeat(32_767), '64 KiB'],
+    ['ld_preload', 'a', '--allow'],
+  ])('refuses what Docker would misread (%#)', async (name, value, problem) => {
+    await put({ 'a/good': '1', [`a/${name}`]: value });
+    const { out, err } = await run('export a/ --format docker');
+    expect([out, err]).toEqual(['', expect.stringContaining(problem)]);
+  });
+});
+
+describe('keys that expire', () => {
+  test('an error and a note name the option that includes them', async () => {
+    await client.put('web/1', 'a', { ttl: 60 });
+    expect((await run('export web/ --format json')).err).toMatch(/expire.*add --expiring/);
+    expect((await run('export web/')).err).toContain('--expiring');
+    expect((await run('export web/ --expiring')).out).toMatch(/\nweb\/1 = a\n/);
+    await put({ 'web/2': 'b' });
+    expect((await run('export web/ --format env')).err).toContain('--expiring');
+    expect(await run('export web/ --format env --expiring')).toMatchObject({
+      out: '1=a\n2=b\n',
+      err: '',
+    });
+  });
+
+  test('an empty list is no error, but has a note', async () => {
+    const { exit, out, err } = await run('export web/ --format json --expiring');
+    expect([exit, out, err]).toEqual([0, '{}\n', expect.stringContaining('No key has')]);
+    expect((await run('export web/ --format nginx')).out).toBe('server 127.0.0.1:1 down;\n');
+  });
+
+  test.each([
+    '10.0.0.1:80; include /etc/passwd',
+    '10.0.0.1:80;\nserver 10.0.0.2:80',
+    '10.0.0.1:80\n10.0.0.2:80',
+    'unix:/run/a.sock',
+    'nowhere.example:80',
+    '10.0.0.1',
+    '10.0.0.256:80',
+    '10.0.0.1:0',
+    '10.0.0.1:65536',
+    '[fe80::1%a;b]:80',
+    '[1:2]:80',
+    '',
+    Buffer.from([0xff]),
+  ])('nginx gets the other servers beside the value %j', async (value) => {
+    await client.put('web/bad', value, { ttl: 60 });
+    await put({ 'web/': '', 'web/1': '10.0.0.7:8000\n', 'web/2': '[fd00::7]:65535' });
+    expect(await run('export web/ --format nginx')).toMatchObject({
+      out: 'server 10.0.0.7:8000;\nserver [fd00::7]:65535;\n',
+      err: expect.stringMatching(/^Left out: "web\/bad" .*\n$/) as string,
+    });
+  });
+});
+
 test('all prefixes are read at one revision', async () => {
   await put({ 'a/x': '1', 'b/y': '1' });
   const { connect } = world;
@@ -198,6 +272,25 @@ describe('--watch', () => {
     const command = ['sh', '-c', text, world.planDirectory];
     return run(`export ${line} --watch --to`, at(file), '--', ...command);
   }
+
+  posixTest.each(['text --expiring', 'json --expiring', 'nginx'])(
+    'as %s, it follows the services until none is left, and ignores a renewal',
+    async (format) => {
+      const ports = (text: string): string => text.match(/(?<=10\.0\.0\.1:)\d/g)?.join('') ?? '';
+      const reloads = (): string[] => read('log').split('END\n').slice(0, -1).map(ports);
+      await client.put('web/a', '10.0.0.1:1', { ttl: 60 });
+      const watching = watch(`web/ --format ${format}`, 'list', '{ cat list; echo END; } >>log');
+      await until(() => notes.includes('up to date'));
+      await client.put('web/a', '10.0.0.1:1', { ttl: 90 });
+      await client.put('web/b', '10.0.0.1:2', { ttl: 60 });
+      await until(() => reloads().length === 2);
+      await client.delete({ prefix: 'web/' });
+      await until(() => reloads().length === 3);
+      expect(reloads()).toEqual(['1', '12', '']);
+      interrupt.abort();
+      await watching;
+    },
+  );
 
   posixTest('runs the command only when the bytes change, and outlives each failure', async () => {
     await put({ 'a/x': '1', 'b/x': '2' });

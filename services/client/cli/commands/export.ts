@@ -1,8 +1,16 @@
 /** `relevo export` writes keys for `relevo import`, and settings for programs that read a file. */
 import { Option } from 'commander';
-import { isPermanent, type Snapshot, type Source } from '#library/settings/layers.js';
+import {
+  isFolder,
+  isPermanent,
+  quoteKey,
+  type Snapshot,
+  type Source,
+} from '#library/settings/layers.js';
+import { SettingsError } from '#library/settings/error.js';
 import type { Pair, ReadOptions } from '#library/index.js';
 import { readListing } from '#library/listing.js';
+import { withoutLease } from '#library/pairs.js';
 import type { Command } from '../command.js';
 import { ExitCode } from '../exit-code.js';
 import { escapeNonAscii, writeKeyLines } from '../export/key-lines.js';
@@ -16,6 +24,7 @@ import {
 import { checkAmount, formatSettings, type Content } from '../export/settings-file.js';
 import { openTarget, updateTarget } from '../export/target-file.js';
 import { WatchedFile } from '../export/watched-file.js';
+import { formatUpstream } from '../formats/nginx.js';
 import type { Invocation } from '../invocation.js';
 import { momentOption, NEWEST_REVISION, resolveMoment } from '../moment.js';
 import { ENDED_KEYS_NOTE } from '../output/time-left.js';
@@ -32,9 +41,12 @@ value, a prefix without keys, and more than import reads. A later prefix wins.
                with /, and warns of a value that one of them will misread.
                Never let a shell read it, which could run a value.
   shell        for sh: db/host becomes export DB_HOST='...'
+  docker       for docker run --env-file: DB_HOST=..., without line breaks
   json         one flat object, whose values are text
   nested-json  nested objects, with lists. 5432, true and null get their type,
   yaml         but 1.10, 007 and no stay text.
+  nginx        "server VALUE;" for each IP address with a port. It skips other
+               values, and implies --expiring.
 
 --to keeps the mode and owner of the file. Only you can read a new file.
 For a container, mount the file's folder: a mounted file never changes.
@@ -58,6 +70,10 @@ export const exportKeys: Command<[string[], string[]], ExportOptions> = {
           EXPORT_FORMATS,
         ),
       )
+      .option(
+        '--expiring',
+        'include keys that expire, such as services, and accept an empty prefix',
+      )
       .option('--to <file>', 'replace this file atomically, instead of printing')
       .addOption(new Option('--watch', 'keep that file up to date').conflicts('rev'))
       .option(
@@ -71,40 +87,55 @@ export const exportKeys: Command<[string[], string[]], ExportOptions> = {
   async run(invocation, words, options) {
     const { print, cli } = invocation;
     const request = parseRequest(invocation, words, options);
-    const { format, path } = request;
+    const { format, path, hasExpiring } = request;
     const revision = await resolveMoment(invocation, options.rev ?? NEWEST_REVISION);
     const [client, reading] = [
       await invocation.client(),
       { ...invocation.readOptions(), revision },
     ];
+    // The second attempt of `readListing` could list a service whose time has ended.
+    const list = <Result>(
+      read: (each: ReadOptions, hasEndedKeys: boolean) => Promise<Result>,
+    ): Promise<Result> => (hasExpiring ? read(reading, false) : readListing(client, reading, read));
     if (format === 'text' && !options.watch)
-      return readListing(client, reading, (...read) => streamText(invocation, request, ...read));
+      return list((...read) => streamText(invocation, request, ...read));
 
-    const render = (snapshot: Snapshot): Promise<Content> =>
-      format === 'text'
-        ? formatText(snapshot)
-        : formatSettings(snapshot, {
-            format,
-            keepCase: options.keepCase,
-            allow: options.allow,
-            needsAscii: path === null && cli.stdout.needsAscii === true,
-            isTerminal: path === null && cli.stdout.isTerminal,
-          });
+    const render = async ({ parts: all }: Snapshot): Promise<Content> => {
+      const parts = all.map(({ source, pairs }) => ({ source, pairs: toLasting(request, pairs) }));
+      if (format === 'text') return formatText(parts);
+      if (format === 'nginx') return formatServers(parts);
+      return formatSettings(
+        { parts },
+        {
+          format,
+          keepCase: options.keepCase,
+          allow: options.allow,
+          needsAscii: path === null && cli.stdout.needsAscii === true,
+          isTerminal: path === null && cli.stdout.isTerminal,
+        },
+      );
+    };
     // Nothing is written before all is checked, because a reader could not tell that a `.env` is incomplete.
-    const snapshot = await readListing(client, reading, (each) =>
-      readSources(invocation, request, each),
-    );
-    const content = await render(snapshot);
+    const content = await render(await list((each) => readSources(invocation, request, each)));
+    if (path !== null && options.watch) {
+      await new WatchedFile(invocation, { ...request, path, render }).run(content);
+      return ExitCode.interrupted;
+    }
     for (const warning of content.warnings) print.note(warning);
     if (path === null) print.bytes(content.bytes);
-    else if (!options.watch) updateTarget(path, content.bytes);
-    else await new WatchedFile(invocation, { ...request, path, render }).run(content.bytes);
-    return options.watch ? ExitCode.interrupted : ExitCode.ok;
+    else updateTarget(path, content.bytes);
+    return ExitCode.ok;
   },
 };
 
+/** With `--expiring`, no key shows its lease or deadline. So a renewal changes no byte of the file. */
+function toLasting({ hasExpiring }: ExportRequest, pairs: readonly Pair[]): Pair[] {
+  return pairs.map((pair) => (hasExpiring && !isPermanent(pair) ? withoutLease(pair) : pair));
+}
+
 async function* readSource(
   invocation: Invocation,
+  request: ExportRequest,
   { prefix }: Source,
   options: ReadOptions,
   showsProgress = true,
@@ -122,48 +153,65 @@ async function* readSource(
     const total = page.count === 0 ? null : read + page.count;
     read += page.pairs.length;
     if (showsProgress) progress.count('read', read, total);
-    yield page;
+    yield { ...page, pairs: toLasting(request, page.pairs) };
   }
+  if (read === 0 && request.hasExpiring)
+    invocation.print.note(`No key has the prefix ${quoteKey(prefix)} now.`);
 }
 
 /** Reads in pages, so that it can refuse a prefix that is far too large before it fills the memory. */
 async function readSources(
   invocation: Invocation,
-  { format, sources }: ExportRequest,
+  request: ExportRequest,
   options: ReadOptions,
 ): Promise<Snapshot> {
+  const { format, sources } = request;
   const parts = [];
   let [revision, leased] = [options.revision ?? NEWEST_REVISION, 0];
   for (const source of sources) {
     const pairs: Pair[] = [];
+    const leasedBefore = leased;
     let bytes = 0;
-    for await (const page of readSource(invocation, source, { ...options, revision })) {
+    for await (const page of readSource(invocation, request, source, { ...options, revision })) {
       const permanent = page.pairs.filter(isPermanent);
       revision = page.revision;
       leased += page.pairs.length - permanent.length;
       pairs.push(...permanent);
       // Nested formats do not repeat the names of folders, so only the values are sure to be in the file.
       for (const { value } of permanent) bytes += value.length;
-      if (format !== 'text') checkAmount(format, bytes, pairs.length);
+      if (format !== 'text' && format !== 'nginx') checkAmount(format, bytes, pairs.length);
+    }
+    if (leased > leasedBefore && pairs.every(isFolder) && !source.isOptional) {
+      const text = `all keys with the prefix ${quoteKey(source.prefix)} expire, as those of services do; to export them, add --expiring`;
+      throw new SettingsError(Buffer.from(source.prefix).toString(), text, 'key-not-found');
     }
     parts.push({ source, pairs });
   }
   if (leased > 0)
-    invocation.print.note(`Left out: ${formatKeyCount(leased)} with a time to live or a lease.`);
+    invocation.print.note(
+      `Left out: ${formatKeyCount(leased)} with a time to live or a lease. --expiring includes such keys.`,
+    );
   return { revision, parts };
 }
 
 async function streamText(
   invocation: Invocation,
-  { sources: [source], path }: ExportRequest,
+  request: ExportRequest,
   options: ReadOptions,
   hasEndedKeys: boolean,
 ): Promise<ExitCode> {
   const { print, cli } = invocation;
+  const { sources, path } = request;
   const file = path === null ? null : openTarget(path);
   try {
     // At a terminal, the text itself shows the progress.
-    const pages = readSource(invocation, source, options, file !== null || !cli.stdout.isTerminal);
+    const pages = readSource(
+      invocation,
+      request,
+      sources[0],
+      options,
+      file !== null || !cli.stdout.isTerminal,
+    );
     const leased = await writeKeyLines(pages, async (lines) => {
       if (file !== null) file.write(lines);
       else print.bytes(cli.stdout.needsAscii === true ? escapeNonAscii(lines) : lines);
@@ -173,7 +221,7 @@ async function streamText(
     if (hasEndedKeys) print.note(ENDED_KEYS_NOTE);
     if (leased > 0)
       print.note(
-        `The text has ${formatKeyCount(leased)} with a time to live or a lease only as comments, which import ignores.`,
+        `The text has ${formatKeyCount(leased)} with a time to live or a lease only as comments, which import ignores. --expiring includes such keys.`,
       );
     return ExitCode.ok;
   } finally {
@@ -181,8 +229,15 @@ async function streamText(
   }
 }
 
-/** For `--watch`, which does not follow the keys that expire. */
-async function formatText({ parts }: Snapshot): Promise<Content> {
+function formatServers(parts: Snapshot['parts']): Content {
+  const warnings: string[] = [];
+  const services = parts.flatMap(({ pairs }) => pairs.filter((pair) => !isFolder(pair)));
+  const text = formatUpstream(services, (warning) => warnings.push(warning));
+  return { bytes: Buffer.from(text), warnings };
+}
+
+/** For `--watch`, which writes no comments for the keys that expire. */
+async function formatText(parts: Snapshot['parts']): Promise<Content> {
   const chunks: Buffer[] = [];
   const pages = parts.map(({ pairs }) => ({ pairs: pairs.filter(isPermanent) }));
   await writeKeyLines(pages, (lines) => chunks.push(lines));

@@ -343,6 +343,8 @@ test.each([
 ])('random keys survive an export and an import as %s', async (format, name, value) => {
   let copied = 0;
   const copy = async (settings: Record<string, string>): Promise<void> => {
+    const isFolder = ([key, text]: [string, string]): boolean => text === '' && /(^|\/)$/.test(key);
+    if (Object.entries(settings).some(isFolder)) return;
     await client.delete({ prefix: 'from/' });
     for (const [key, text] of Object.entries(settings)) await client.put(`from/${key}`, text);
     const { bytes, err } = await run(`export from/ --format ${format}`);

@@ -7,17 +7,21 @@ import type { Invocation } from '../invocation.js';
 import type { Moment } from '../moment.js';
 import { parseSources, type PrefixOptions } from '../prefix-options.js';
 import { followLinks } from '../symbolic-links.js';
-import { SETTINGS_FORMATS } from './settings-file.js';
+import { namesVariables, SETTINGS_FORMATS } from './settings-file.js';
 
-export const EXPORT_FORMATS = ['text', ...SETTINGS_FORMATS] as const;
+export const EXPORT_FORMATS = ['text', ...SETTINGS_FORMATS, 'nginx'] as const;
 type ExportFormat = (typeof EXPORT_FORMATS)[number];
 
 export const RELOAD_TIMEOUT_SECONDS = 30;
+
+/** Such a prefix is optional, because the true list is empty when the last service has gone. */
+const SERVICES = { isOptional: true, followsExpiring: true, trustsExpiring: true } as const;
 
 const DESCRIPTOR = /^\/(dev\/std(in|out|err)|(dev|proc\/\w+)\/fd\/\d+)$/;
 
 export interface ExportOptions extends PrefixOptions {
   readonly format?: ExportFormat;
+  readonly expiring?: true;
   readonly rev?: Moment;
   readonly to?: string;
   readonly watch?: true;
@@ -29,6 +33,8 @@ export interface ExportRequest {
   readonly format: ExportFormat;
   /** Text has exactly one. */
   readonly sources: readonly [Source, ...Source[]];
+  /** Whether keys that expire count like the others. */
+  readonly hasExpiring: boolean;
   /** Null means standard output. */
   readonly path: string | null;
   readonly command: readonly string[];
@@ -58,8 +64,8 @@ export function parseRequest(
     '--reload-timeout needs a command after --',
   );
   refuse(
-    format !== 'shell' && (options.keepCase === true || options.allow.length > 0),
-    '--keep-case and --allow are only for --format shell',
+    !namesVariables(format) && (options.keepCase === true || options.allow.length > 0),
+    '--keep-case and --allow are only for --format shell and docker',
   );
   refuse(
     format === 'text' && (prefixes.length > 1 || options.optional.length > 0),
@@ -74,7 +80,10 @@ export function parseRequest(
   const [source = { prefix: invocation.key(first), isOptional: true }, ...later] =
     format === 'text' ? [] : parseSources(invocation, [first, ...others], options);
   const reloadTimeoutMs = Math.round(1_000 * (options.reloadTimeout ?? RELOAD_TIMEOUT_SECONDS));
-  return { format, sources: [source, ...later], path, command, reloadTimeoutMs };
+  const hasExpiring = options.expiring === true || format === 'nginx';
+  const mode = hasExpiring ? SERVICES : {};
+  const sources = [{ ...source, ...mode }, ...later.map((each) => ({ ...each, ...mode }))] as const;
+  return { format, sources, hasExpiring, path, command, reloadTimeoutMs };
 }
 
 function chooseFormat(path: string | null): ExportFormat {

@@ -9,22 +9,19 @@ import {
 import { toTree } from '#library/settings/tree.js';
 import { toVariables, type Naming } from '#library/settings/variables.js';
 import { PreconditionFailed } from '../exit-code.js';
+import { formatDocker } from '../formats/docker.js';
 import { formatEnv } from '../formats/env-writer.js';
 import { formatJson } from '../formats/json-writer.js';
 import { parseJson } from '../formats/json.js';
 import { formatShell, NAMES_OF_BASH } from '../formats/shell.js';
 import { nestAnyNames, toTypedTree } from '../formats/typed-value.js';
-import {
-  checkSize,
-  invalid,
-  KEYS_MAX,
-  SIZE_LIMITS,
-  TOO_MANY_KEYS,
-  type SizeLimit,
-} from '../input-limits.js';
+import { checkSize, invalid, KEYS_MAX, SIZE_LIMITS, TOO_MANY_KEYS } from '../input-limits.js';
 
-export const SETTINGS_FORMATS = ['env', 'shell', 'json', 'nested-json', 'yaml'] as const;
+export const SETTINGS_FORMATS = ['env', 'docker', 'shell', 'json', 'nested-json', 'yaml'] as const;
 export type SettingsFormat = (typeof SETTINGS_FORMATS)[number];
+
+export const namesVariables = (format: string): boolean =>
+  format === 'shell' || format === 'docker';
 
 /** Begins an error about a limit. The text format has far higher limits. */
 const REFUSAL = 'import would refuse this export, so use --format text';
@@ -48,7 +45,7 @@ export async function formatSettings(
 ): Promise<Content> {
   const warnings: string[] = [];
   const layers = toLayers(snapshot);
-  const settings = style.format === 'shell' ? toVariables(layers, style) : mergeLayers(layers);
+  const settings = namesVariables(style.format) ? toVariables(layers, style) : mergeLayers(layers);
   checkAmount(style.format, 0, settings.size);
   const text = await WRITERS[style.format](settings, {
     ...style,
@@ -61,8 +58,8 @@ export async function formatSettings(
 
 /** Throws a PreconditionFailed if an import would refuse this many bytes or keys. */
 export function checkAmount(format: SettingsFormat, bytes: number, keys: number): void {
-  const limit: SizeLimit = SIZE_LIMITS[format === 'nested-json' ? 'json' : format];
-  checkSize(bytes, limit, REFUSAL);
+  const limits = { ...SIZE_LIMITS, 'nested-json': SIZE_LIMITS.json, docker: SIZE_LIMITS.env };
+  checkSize(bytes, limits[format], REFUSAL);
   if (keys > KEYS_MAX) throw invalid(REFUSAL, TOO_MANY_KEYS);
 }
 
@@ -80,22 +77,18 @@ const WRITERS: Readonly<Record<SettingsFormat, Writer>> = {
         `${quoteKey(settings.get(name)?.key ?? name)} is right for dotenv, but ${readers.join(' and ')} will misread it. No spelling suits all readers of .env; use --format json or shell.`,
       ),
     ),
+  docker(settings, context) {
+    refuseUnprintable(settings, context);
+    return formatDocker(settings);
+  },
   shell(settings, context) {
-    const { needsAscii, isTerminal } = context;
     for (const [name, { key }] of settings) {
       if (NAMES_OF_BASH.has(name))
         context.warn(
           `${quoteKey(key)} sets ${name}, which bash ignores or refuses, also if it runs as sh. Rename it.`,
         );
     }
-    // Single quotes have no escapes.
-    const unprintable = needsAscii ? /[^ -~\t\n]/ : /[^\P{Cc}\t\n]/u;
-    for (const { key, value } of needsAscii || isTerminal ? settings.values() : []) {
-      if (unprintable.test(value))
-        throw new PreconditionFailed(
-          `${quoteKey(key)} has a character that this output would change; use --to FILE`,
-        );
-    }
+    refuseUnprintable(settings, context);
     return formatShell(valuesOf(settings));
   },
   json: (settings, { needsAscii }) => formatJson(valuesOf(settings), needsAscii),
@@ -122,6 +115,17 @@ const WRITERS: Readonly<Record<SettingsFormat, Writer>> = {
     return text;
   },
 };
+
+/** For the formats that have no escapes. */
+function refuseUnprintable(settings: Layer, { needsAscii, isTerminal }: Style): void {
+  const unprintable = needsAscii ? /[^ -~\t\n]/ : /[^\P{Cc}\t\n]/u;
+  for (const { key, value } of needsAscii || isTerminal ? settings.values() : []) {
+    if (unprintable.test(value))
+      throw new PreconditionFailed(
+        `${quoteKey(key)} has a character that this output would change; use --to FILE`,
+      );
+  }
+}
 
 const valuesOf = (settings: Layer): Map<string, string> =>
   new Map(Array.from(settings, ([name, { value }]) => [name, value]));

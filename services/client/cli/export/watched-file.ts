@@ -4,10 +4,8 @@
  * settings, and that the command has succeeded with them.
  */
 import { once } from 'node:events';
-import process from 'node:process';
 import { followSettings } from '#library/settings/follow.js';
 import type { Snapshot, Source } from '#library/settings/layers.js';
-import { TERMINATED_STATUS } from '#runtime/lifecycle/signals.js';
 import { exitCodeForError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { ReloadCommand, type ReloadOptions } from './reload-command.js';
@@ -31,11 +29,12 @@ export interface WatchOptions {
 export class WatchedFile {
   readonly #invocation: Invocation;
   readonly #options: WatchOptions;
-  readonly #terminated = new AbortController();
   readonly #command: ReloadCommand | null;
   #retry: NodeJS.Timeout | undefined;
   /** The problems that were reported, and still exist. */
   readonly #problems = new Map<Place, string>();
+  /** Those of the last content, which were printed. */
+  #warnings: ReadonlySet<string> = new Set();
   /** It is true from a change or a problem until the message that the file is up to date. */
   #mustConfirm: boolean;
 
@@ -44,7 +43,7 @@ export class WatchedFile {
     this.#options = options;
     const reload: ReloadOptions = {
       ...options,
-      signal: AbortSignal.any([invocation.signal, this.#terminated.signal]),
+      signal: invocation.signal,
       note: (text) => this.#note(text),
       onDone: () => this.#confirmIfTrue(),
     };
@@ -52,17 +51,12 @@ export class WatchedFile {
     this.#mustConfirm = this.#command?.isOwed === true;
   }
 
-  /** Resolves at Ctrl+C. Rejects if `first` can't be written. */
-  async run(first: Buffer): Promise<void> {
+  /** Resolves at Ctrl+C or SIGTERM. Rejects if `first` can't be written. */
+  async run(first: Content): Promise<void> {
     const { signal } = this.#invocation;
     const client = await this.#invocation.client();
-    const terminate = (): void => {
-      this.#terminated.abort();
-      process.exit(TERMINATED_STATUS);
-    };
-    process.once('SIGTERM', terminate);
     try {
-      this.#write({ bytes: first, warnings: [] });
+      this.#write(first);
       const listener = {
         onSnapshot: (snapshot: Snapshot) => this.#render(snapshot),
         onStale: () =>
@@ -77,13 +71,13 @@ export class WatchedFile {
       if (!signal.aborted) await once(signal, 'abort');
     } finally {
       clearTimeout(this.#retry);
-      process.off('SIGTERM', terminate);
     }
   }
 
   #write({ bytes, warnings }: Content): void {
     const hasChanged = updateTarget(this.#options.path, bytes, () => this.#command?.markAsOwed());
-    if (hasChanged) for (const warning of warnings) this.#note(warning);
+    for (const warning of warnings) if (!this.#warnings.has(warning)) this.#note(warning);
+    this.#warnings = new Set(warnings);
     this.#mustConfirm ||= hasChanged;
     this.#command?.runIfMarked();
     this.#clear('file');

@@ -121,11 +121,11 @@ async function parse(
   if (format === 'toml') return (await import('./toml.js')).parseToml(text, name);
   if (format === 'properties')
     return (await import('./properties.js')).parseProperties(text, name, warn);
+  if (format === 'env') return parseEnv(text, name, warn);
   return PARSERS[format](text, name);
 }
 
 const PARSERS = {
-  env: parseEnv,
   shell: parseShell,
   json: parseJson,
   consul: parseConsul,

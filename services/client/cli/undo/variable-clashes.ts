@@ -3,6 +3,7 @@
  * such a prefix, so no program could start. It is only a warning, because the keys may not be meant for `run`.
  */
 import { hasCode } from '#library/index.js';
+import { isFolder } from '#library/settings/layers.js';
 import { toVariableName } from '#library/settings/variables.js';
 import type { Invocation } from '../invocation.js';
 import { NO_LIMIT, readPages } from '../pages.js';
@@ -25,7 +26,7 @@ export async function warnOfClashes(
   const nameOf = (key: Buffer): string => toVariableName(key.subarray(folder.length).toString());
   const imported = new Map<string, Buffer>();
   const clashes = new Map<string, [Buffer, Buffer]>();
-  for (const { key } of entries.filter((entry) => !hasLease(entry))) {
+  for (const { key } of entries.filter((entry) => !hasLease(entry) && !isFolder(entry))) {
     const name = nameOf(key);
     const other = imported.get(name);
     if (other === undefined) imported.set(name, key);
@@ -66,8 +67,8 @@ async function* readKeys(invocation: Invocation, prefix: Uint8Array): AsyncGener
   }
 }
 
-/** `run` leaves out a key with a lease. A read of only the keys does not tell the leases. */
+/** `run` leaves out a folder, and a key with a lease. A read of only the keys does not tell the leases. */
 async function isSetting(invocation: Invocation, key: Buffer): Promise<boolean> {
   const pair = await (await invocation.client()).get(key, invocation.callOptions());
-  return pair !== null && !hasLease(pair);
+  return pair !== null && !hasLease(pair) && !isFolder(pair);
 }

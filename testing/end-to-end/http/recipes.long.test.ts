@@ -9,6 +9,7 @@ import { textOf } from '../../repository/tree.js';
 import { afterTest, emptyCluster, leaderOf, ownCluster, until, type Fixture } from '../fixture.js';
 import { certificateOf } from '../security/clusters.js';
 import { httpClient, untilWatches } from './client.js';
+import { PYTHON_ENVIRONMENT } from './python.js';
 import { startRelay } from './relay.js';
 
 const PAGE = textOf('docs/http.md');
@@ -38,7 +39,9 @@ function runPython({ directory }: Fixture, mode: 'once' | 'repeat', endpoints: r
     file,
     [...blocksOf(PAGE, 'python'), textOf('testing/end-to-end/http/recipes.py')].join('\n'),
   );
-  const python = execa('python3', [file, mode, ...endpoints]);
+  const python = execa('python3', [file, mode], {
+    env: { ...PYTHON_ENVIRONMENT, RELEVO_ENDPOINTS: endpoints.join(',') },
+  });
   afterTest(() => python.kill());
   return python;
 }
@@ -171,13 +174,16 @@ needs('python3', hasProgram('python3'))('Python', () => {
     expect(names.filter((name) => !/^(rate|orders)\/[\da-f]{64}$/.test(name))).toEqual([]);
   });
 
-  test('after a lost answer and a retry at the second proxy, each recipe errs on the safe side', async () => {
+  test('after a lost answer and a retry at the second proxy, each recipe is exact', async () => {
     const fixture = await emptyCluster(TWO_PROXIES);
     const [first = '', second = ''] = fixture.cluster.endpoints;
     const lost = new Set<string>();
-    const { stdout } = await runPython(fixture, 'once', [await losingAnswers(first, lost), second]);
-    // One hit has counted twice, and the token is used up. The session, the lock and the request id are exact.
-    expect(stdout).toBe('[[2, 0, 1, 2, 2]]');
+    const { stdout } = await runPython(
+      fixture,
+      'once',
+      await Promise.all([first, second].map((each) => losingAnswers(each, lost))),
+    );
+    expect(stdout).toBe('[[3, 1, 1, 2, 2]]');
     expect(new Set([...lost].map((name) => name.replace(/\/v1\/kv\/|\/\w+$/g, '')))).toEqual(
       new Set([
         'POST rate',

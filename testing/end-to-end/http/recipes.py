@@ -2,7 +2,6 @@
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-PROXIES[:] = sys.argv[2:]
 TEXTS = ['../../v1/kv/x?ttl=1ms#', 'a b\r\nHost: evil\r\n\r\n', '', '%', '\0\ud800é', 'x' * 100_000]
 RUN = secrets.token_hex()
 
@@ -46,7 +45,7 @@ def use_lock(text):
 
 def use_request_id(text):
     path = path_of('orders', RUN + text)
-    sums = at_once(2, lambda: int(write_once('POST', path + '?add=1')[2]))
+    sums = at_once(2, lambda: int(call('POST', path + '?add=1').body))
     assert sorted(sums) == [1, 2]
     return int(call('GET', path)[2])
 

@@ -35,3 +35,47 @@ test.each<[string, Partial<NodeState>, boolean, RegExp]>([
   expect(exit).toBe(0);
   expect(err).toMatch(warning);
 });
+
+describe('user set', () => {
+  const run = (line: string) => world.run(...line.split(' '));
+  const rightsOf = async (name: string): Promise<string[]> =>
+    (await run('role list')).out
+      .split('\n')
+      .filter((line) => line.startsWith(name))
+      .map((line) => line.replaceAll(/\s+/g, ' '));
+
+  test('gives exactly the named rights, and a second run changes nothing', async () => {
+    const { auth } = await world.connect(['127.0.0.1:2379'], {});
+    await run('user set shop --read old/ --read-write base/ --read lock');
+    await auth.permit('shop', 'read', { key: 'x', end: 'z' });
+    await auth.permit('shop', 'write', { all: true });
+    const line = 'user set shop --read base/ --read lock --write lock --read-write rate/';
+    expect(await run(line)).toMatchObject({ exit: 0 });
+    expect(await rightsOf('shop')).toEqual([
+      'shop read prefix base/',
+      'shop read-write lock',
+      'shop read-write prefix rate/',
+    ]);
+    const before = await auth.status();
+    expect(before.users).toContainEqual(expect.objectContaining({ name: 'shop', roles: ['shop'] }));
+    expect(await run(line)).toMatchObject({ exit: 0 });
+    expect(await auth.status()).toEqual(before);
+  });
+
+  test.each([
+    ['user set own', 'give all rights'],
+    ['user set own --read ', 'empty'],
+    ['user set own secret --read b/', 'without a password'],
+    ['user set own:secret --read b/', 'not a colon'],
+    ['user set shared --read b/', 'other users have the role'],
+    ['user set root --read b/', 'root has all rights'],
+    ['user add other --read b/', 'only user set'],
+  ])('"%s" changes nothing', async (line, problem) => {
+    for (const each of ['user set own --read a/', 'role add shared', 'user grant own shared'])
+      await run(each);
+    const { auth } = await world.connect(['127.0.0.1:2379'], {});
+    const before = await auth.status();
+    expect((await run(line)).err).toContain(problem);
+    expect(await auth.status()).toEqual(before);
+  });
+});

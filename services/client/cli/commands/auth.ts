@@ -8,6 +8,8 @@ import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { requireUtf8 } from '../command.js';
+import { listOption } from '../prefix-options.js';
+import { isPrefixRange, parseRights, setServiceUser, type RightOptions } from '../service-user.js';
 import { withSubcommands, type Actions } from '../subcommands.js';
 
 interface ActionContext {
@@ -16,6 +18,7 @@ interface ActionContext {
   readonly options: WriteOptions;
   /** Whether the user gave `--prefix`. */
   readonly isPrefix: boolean;
+  readonly rights: RightOptions;
 }
 
 type Action = (context: ActionContext, ...args: string[]) => Promise<unknown>;
@@ -36,6 +39,7 @@ const AUTH_ACTIONS: Actions<Action> = {
 
 const USER_ACTIONS: Actions<Action> = {
   list: ['', showUsers],
+  set: ['NAME [PASSWORD]', setUser],
   add: ['NAME [PASSWORD]', addUser],
   password: ['NAME PASSWORD', setPassword],
   remove: ['NAME', ({ auth, options }, name) => auth.removeUser(name, options)],
@@ -66,7 +70,16 @@ Give - as the password to read it from standard input.`,
 );
 
 export const user = withSubcommands('user', 'show or change the users', USER_ACTIONS, runAction, {
-  help: '\nA user who is added without a password cannot log in by password, and cannot get a password later. Give - as the password to read it from standard input.',
+  help: `
+user set shop PASSWORD --read app/ --read-write rate/
+This adds or updates a user, and a role of that name with exactly these rights. You can repeat it.
+A user who is added without a password cannot log in by password, and cannot get a password later. Give - as the password to read it from standard input.`,
+  options(parser) {
+    for (const access of ACCESS_LEVELS)
+      parser.addOption(
+        listOption(`--${access} <keys>`, 'a key, or a prefix that ends with / (set)'),
+      );
+  },
 });
 
 export const role = withSubcommands(
@@ -88,12 +101,14 @@ async function runAction(
   run: Action,
   invocation: Invocation,
   args: string[],
-  { prefix }: { prefix?: true },
+  { prefix, ...rights }: { prefix?: true } & RightOptions,
 ): Promise<ExitCode> {
   const { print } = invocation;
+  if (run !== setUser && parseRights(invocation, rights).length > 0)
+    throw new UsageError('only user set takes rights; nothing was changed');
   const { auth } = await invocation.client();
   const options = invocation.writeOptions();
-  await run({ invocation, auth, options, isPrefix: prefix === true }, ...args);
+  await run({ invocation, auth, options, isPrefix: prefix === true, rights }, ...args);
   if (QUERIES.includes(run)) return ExitCode.ok;
   if (print.isJson) print.json({ ok: true });
   else print.line('OK');
@@ -133,10 +148,7 @@ async function findMembersWithoutLogins(invocation: Invocation): Promise<string[
 }
 
 async function addUser(context: ActionContext, name: string, argument?: string): Promise<void> {
-  // etcdctl accepts NAME:PASSWORD. Here the password would become a part of the name.
-  if (name.includes(':') && argument === undefined) {
-    throw new UsageError('expected user add NAME PASSWORD, with a space and not a colon');
-  }
+  refuseColon('add', name, argument);
   // Without a password, only a certificate logs root in. `auth enable` would then lock everybody out.
   if (name === 'root' && argument === undefined && context.invocation.settings.tls === null) {
     throw new UsageError('without TLS, root needs a password to log in: user add root PASSWORD');
@@ -144,6 +156,20 @@ async function addUser(context: ActionContext, name: string, argument?: string):
 
   const password = argument === undefined ? null : await readPassword(context.invocation, argument);
   await context.auth.addUser(name, password, context.options);
+}
+
+async function setUser(context: ActionContext, name: string, argument?: string): Promise<void> {
+  const { invocation, auth } = context;
+  refuseColon('set', name, argument);
+  const rights = parseRights(invocation, context.rights);
+  const password = argument === undefined ? null : await readPassword(invocation, argument);
+  await setServiceUser(auth, { name, password, rights }, invocation.callOptions());
+}
+
+/** etcdctl accepts NAME:PASSWORD. Here the password would become a part of the name. */
+function refuseColon(action: string, name: string, password: string | undefined): void {
+  if (name.includes(':') && password === undefined)
+    throw new UsageError(`expected user ${action} NAME PASSWORD, with a space and not a colon`);
 }
 
 async function setPassword(context: ActionContext, name: string, argument: string): Promise<void> {
@@ -197,7 +223,11 @@ async function showRoles({ invocation, auth }: ActionContext): Promise<void> {
   const rows = roles.flatMap(({ name, permissions }) =>
     permissions.length === 0
       ? [[name, '', '']]
-      : permissions.map((each) => [name, each.access, formatRange(each)]),
+      : permissions.map((each) => [
+          name,
+          each.access,
+          isPrefixRange(each) ? `prefix ${formatBytes(each.key)}` : formatRange(each),
+        ]),
   );
   print.table(['ROLE', 'ACCESS', 'KEYS'], rows);
   if (!isComplete) print.note('only users with the role root see all roles');

@@ -64,3 +64,30 @@ test.each([
   assert.doesNotMatch(output, /secret/);
   expect(readdirSync(host.path('etc'))).toEqual([]);
 });
+
+test('a proxy beside a node shares its memory, and stays when the option is left out', () => {
+  const run = (...words: string[]) => host.run('bootstrap.sh', ...words, LIST, '--plaintext');
+  expect(run('proxy', '--with-proxy').status).toBe(2);
+  install('follower', null);
+  expect(run('follower', '--with-proxy').status).toBe(0);
+  const [node, proxy] = [settingsOf('node'), settingsOf('proxy')];
+  expect(proxy).toMatchObject({ PROXY_NAME: 'bob-proxy', PROXY_ENDPOINTS: '172.31.0.12:2379' });
+  const [nodeMiB = 0, proxyMiB = 0] = [node, proxy].map((each) =>
+    Number.parseInt(each['MAX_MEMORY'] ?? ''),
+  );
+  expect(nodeMiB / proxyMiB).toBeCloseTo(2, 1);
+  expect(host.calls()).toContain('systemctl enable -q relevo-proxy.service');
+  expect(host.calls()).toContain('systemctl start --no-block relevo-proxy.service');
+
+  install('follower', null);
+  expect([settingsOf('node'), settingsOf('proxy'), stops()]).toEqual([node, proxy, 1]);
+  install('follower', 'MAX_MEMORY=1GiB');
+  expect([settingsOf('proxy')['MAX_MEMORY'], stops()]).toEqual(['1GiB', 3]);
+
+  const { status, output } = host.install('upgrade', '--artefact', host.artefact('2.0.0').file);
+  assert.equal(status, 0, output);
+  expect(host.calls().filter((call) => call.startsWith('systemctl restart'))).toEqual([
+    'systemctl restart --no-block relevo-node.service',
+    'systemctl restart --no-block relevo-proxy.service',
+  ]);
+});

@@ -47,7 +47,7 @@ fi
 install_units
 # After a power cut a new unit could be empty, and systemd ignores an empty one.
 sync -f "$UNITS" "$SETTINGS" "$HOME_OF_RELEASES"
-start_service
+for_each_service start_service
 print_versions
-wait_for_service
+for_each_service wait_for_service
 set_up_archive

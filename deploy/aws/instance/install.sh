@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs, upgrades or removes Relevo on this host; docs/ec2.md shows how to use it. This file works alone: it
+# Installs, upgrades or removes Relevo on this host; docs/production.md shows how to use it. This file works alone: it
 # fetches, checks and unpacks the artefact, and the scripts in the artefact do the rest.
 # Exit status: 0 done; 1 something failed; 2 wrong arguments; 5 and 6 as in bootstrap.sh.
 [ -n "${BASH_VERSION:-}" ] || { echo 'relevo: this script needs bash; run: sudo bash install.sh' "$@" >&2 && exit 2; }
@@ -21,6 +21,7 @@ NODES are the private addresses of all nodes, in the same order on every host:
 
   --plaintext            use no certificates: everyone who can reach the ports can read and write
   --certificates DIR     use TLS, with the directory that "relevo certs" made for this host
+  --with-proxy           with a node: also run a proxy on this host, until "remove"
   --disable-tls          with --plaintext: switch TLS off on a host that has it
   --nodes NODES          with client: the command relevo uses these nodes while no proxy answers
   --settings FILE        your settings for a node or a proxy, as NAME=value; they replace all your earlier ones

@@ -60,7 +60,7 @@ switch_to() {
   if [[ $goal == /livez ]]; then reached='running, but not ready, as before'; fi
   ln -sfn "$old" "$LEAVING"
   activate "$release"
-  if restart_and_wait "$goal"; then
+  if restart_all "$goal"; then
     mv -T "$LEAVING" "$PREVIOUS"
     keep_newest
     if [[ -n $(unit_of_role) ]] && answers "$(http_port)" /readyz; then reached=ready; fi
@@ -70,7 +70,7 @@ switch_to() {
   say "$(basename "$release") did not become ready; returning to $(basename "$old")"
   activate "$old"
   rm "$LEAVING"
-  restart_and_wait "$goal" || fail 1 "$(basename "$old") is not ready either; see sudo journalctl -u $(unit_of_role)"
+  restart_all "$goal" || fail 1 "$(basename "$old") is not ready either; see sudo journalctl -u $(unit_of_role)"
   fail 1 "$(basename "$release") was rolled back; $(basename "$old") is $reached. Correct the cause in the log above, and run the command again"
 }
 
@@ -80,6 +80,11 @@ activate() {
   sync -f "$UNITS" "$HOME_OF_RELEASES"
   systemctl daemon-reload
   if [[ -n $ARCHIVE ]]; then systemctl try-restart --no-block relevo-archive.service; fi
+}
+
+restart_all() {
+  restart_and_wait "$1" || return
+  [[ -z $WITH_PROXY ]] || ROLE=proxy restart_and_wait "$1"
 }
 
 restart_and_wait() {

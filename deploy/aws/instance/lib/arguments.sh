@@ -10,8 +10,9 @@ readonly NODE_NAMES=(ada bob cy dee eve)
 # Reports all problems at once, and changes nothing if there is one.
 configure() {
   local role=$1 addresses='' tls='' joins='' name=$1 nodes='' node_id='' endpoints='' problems=()
-  local moved='' disables_tls='' client_nodes='' archive
+  local moved='' disables_tls='' client_nodes='' archive with_proxy
   archive=$(installed ARCHIVE)
+  with_proxy=$(installed WITH_PROXY)
   shift
   read_options "$@"
   check_restore
@@ -25,6 +26,7 @@ configure() {
   fi
   if [[ -n $client_nodes && $role != client ]]; then problems+=('--nodes is only for a client'); fi
   if [[ $role == proxy ]]; then endpoints=$(own_addresses | head -n 1):$PROXY_PORT; fi
+  if [[ -n $with_proxy && -n $node_id ]]; then endpoints=$(own_node_address):$PROXY_PORT; fi
   if [[ -n $joins && $role != follower ]]; then problems+=('--join is only for a follower'); fi
   if [[ -n $moved && ! -e $DATA_ROOT/data/identity.json ]]; then
     problems+=("--moved needs the data of a node in $DATA_ROOT/data")
@@ -59,6 +61,10 @@ read_options() {
         ;;
       --disable-tls) disables_tls=yes ;;
       --join) joins=yes ;;
+      --with-proxy)
+        with_proxy=yes
+        [[ $role == leader || $role == follower ]] || problems+=('--with-proxy is only for a leader or a follower')
+        ;;
       --moved) moved=yes ;;
       --replace-data) REPLACES_DATA=yes ;;
       --keep-revisions) RESTORE_OPTIONS+=("$1") ;;
@@ -201,6 +207,10 @@ own_addresses() {
   ip -o -4 address show scope global | sed -n 's|.* inet \([0-9.]*\)[/ ].*|\1|p'
 }
 
+own_node_address() {
+  tr , '\n' <<<"$nodes" | sed -n "s/^$node_id=\(.*\):.*/\1/p"
+}
+
 resolved() {
   if [[ $1 =~ ^[0-9.]+$ ]]; then echo "$1"; else getent ahostsv4 "$1" | sed -n '1s/ .*//p' || true; fi
 }
@@ -217,7 +227,7 @@ check_certificates() {
     return
   done
   [[ -n $node_id ]] || return 0
-  own=$(tr , '\n' <<<"$nodes" | sed -n "s/^$node_id=\(.*\):.*/\1/p")
+  own=$(own_node_address)
   if [[ $own =~ ^[0-9.]+$ ]]; then check=-checkip; fi
   if [[ $(openssl x509 -noout -in "$CERTIFICATES/server.pem" "$check" "$own" 2>/dev/null) == *'NOT match'* ]]; then
     problems+=("--certificates $CERTIFICATES: they are not for $own, the address of this host; $remedy")
@@ -230,7 +240,7 @@ compare_with_installed() {
   old_role=$(installed ROLE)
   old_id=$(marked_id)
   if [[ -n $old_role && ${old_role/leader/follower} != "${role/leader/follower}" ]]; then
-    problems+=("this host is already a $old_role. To change that, first run: sudo bash install.sh remove")
+    problems+=("this host is already a $old_role. To change that, first run: sudo bash install.sh remove. A node can also run a proxy, with --with-proxy")
   elif [[ -n $old_id && -n $node_id && $old_id != "$node_id" ]]; then
     problems+=("this host has the data of node $old_id, but this list makes it node $node_id. Correct the list: write $old_id=ADDRESS for this host")
   fi
@@ -253,6 +263,7 @@ write_configuration() {
   : "${cluster_name:=$(installed CLUSTER_NAME)}"
   mkdir -p "$(dirname "$CONFIGURATION")"
   printf '%s\n' "ROLE=$role" "NAME=$name" "NODES=$nodes" "NODE_ID=$node_id" "ENDPOINTS=$endpoints" "TLS=$tls" \
-    "CLUSTER_NAME=${cluster_name:-relevo}" "MOVED_TO=$moved_to" "ARCHIVE=$archive" "STATE=${state:-new}" |
+    "CLUSTER_NAME=${cluster_name:-relevo}" "MOVED_TO=$moved_to" "ARCHIVE=$archive" "STATE=${state:-new}" \
+    "WITH_PROXY=$with_proxy" |
     grep -vx '[A-Z_]*=' | write_file "$CONFIGURATION" 0644
 }

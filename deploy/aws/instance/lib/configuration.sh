@@ -12,7 +12,8 @@
 # TLS           on: the certificates are in /etc/relevo/tls; off: no encryption
 # ENDPOINTS     host:port of the proxies, for the command relevo on this host
 # ARCHIVE       the s3://bucket/prefix or the folder in which this host keeps a continuous backup
-readonly CONFIGURATION_KEYS=(ROLE CLUSTER_NAME NAME NODES NODE_ID MOVED_TO STATE TLS ENDPOINTS ARCHIVE)
+# WITH_PROXY    yes: a proxy runs beside the node
+readonly CONFIGURATION_KEYS=(ROLE CLUSTER_NAME NAME NODES NODE_ID MOVED_TO STATE TLS ENDPOINTS ARCHIVE WITH_PROXY)
 
 readonly CONFIGURATION=${RELEVO_CONFIGURATION:-/etc/relevo/instance.conf}
 
@@ -28,3 +29,9 @@ installed() {
 }
 
 is_node() { [[ $ROLE == leader || $ROLE == follower ]]; }
+
+# for_each_service COMMAND...: runs it for the role of this host, and then as a proxy if one runs beside the node.
+for_each_service() {
+  "$@"
+  if [[ -n $WITH_PROXY ]]; then ROLE=proxy NAME=$NAME-proxy "$@"; fi
+}

@@ -10,14 +10,23 @@ readonly OWN_SETTINGS='NODES|CLUSTER_NAME|NODE_ID|NODE_NAME|MOVED_TO|CLUSTER_STA
 readonly PORT_SETTINGS='PORT|HTTP_PORT|PROXY_PORT|PROXY_HTTP_PORT'
 readonly HEADING='# install.sh writes the first block. Add other settings at the end; /opt/relevo/current/docs/settings.md explains them.'
 
+# It marks a line of the first block that the user may override.
+readonly SHARE_MARK='# the share of this service'
+
 # This file exists while the service may still run with older settings, so an interrupted run does not lose the restart.
-readonly NEEDS_RESTART=$SETTINGS/needs-restart
+restart_marker() {
+  if [[ -n $WITH_PROXY && $ROLE == proxy ]]; then echo "$SETTINGS/proxy-needs-restart"; else echo "$SETTINGS/needs-restart"; fi
+}
 
 # write_settings [FILE]: the file replaces the user's lines. Without a file, they stay.
 write_settings() {
-  local directory old='' new
   mkdir -p "$SETTINGS"
   client_settings | write_file "$SETTINGS/client.env" 0644
+  for_each_service write_service_settings "$@"
+}
+
+write_service_settings() {
+  local directory old='' new
   [[ -n $(unit_of_role) ]] || return 0
   directory=$SETTINGS/$(basename "$(unit_of_role)" .service)
   mkdir -p "$directory"
@@ -31,10 +40,10 @@ write_settings() {
     elif [[ -z $old ]]; then
       default_settings ''
     else
-      grep -vxE "($OWN_SETTINGS)=.*|" <<<"$old" | grep -vxF "$HEADING" || true
+      grep -vxE "($OWN_SETTINGS)=.*|.* $SHARE_MARK|" <<<"$old" | grep -vxF "$HEADING" || true
     fi
   )
-  if [[ -n $old && $old != "$new" ]]; then touch "$NEEDS_RESTART"; fi
+  if [[ -n $old && $old != "$new" ]]; then touch "$(restart_marker)"; fi
   write_file "$directory/.env" <<<"$new"
   echo "PROGRAM=$ROLE" | write_file "$directory/program"
 }
@@ -104,6 +113,17 @@ service_settings() {
     echo "PROXY_ENDPOINTS=$ENDPOINTS"
   fi
   encryption_settings
+  if [[ -n $WITH_PROXY ]]; then echo "MAX_MEMORY=$(memory_share)MiB $SHARE_MARK"; fi
+}
+
+# Alone, each would take the host's memory minus 400 MiB, or at least half of it. The node gets two thirds of that.
+memory_share() {
+  local total usable share
+  total=$(awk '/^MemTotal/ { print int($2 / 1024) }' /proc/meminfo)
+  usable=$((total > 800 ? total - 400 : total / 2))
+  if is_node; then share=$((usable * 2 / 3)); else share=$((usable / 3)); fi
+  # A service refuses a lower value.
+  echo $((share > 256 ? share : 256))
 }
 
 # Health and metrics use no TLS, because load balancers and scrapers read them. Security groups limit who may.
@@ -139,10 +159,10 @@ start_service() {
   unit=$(unit_of_role)
   [[ -n $unit ]] || return 0
   # A service that has these settings already is left alone.
-  if [[ -e $NEEDS_RESTART ]]; then
+  if [[ -e $(restart_marker) ]]; then
     say 'the settings have changed; restarting the service'
     systemctl stop "$unit"
-    rm "$NEEDS_RESTART"
+    rm "$(restart_marker)"
   elif is_restarting "$unit"; then
     systemctl stop "$unit"
   fi

@@ -101,7 +101,7 @@ use_release() {
   ln -sfn "$release" "$HOME_OF_RELEASES/next"
   mv -T "$HOME_OF_RELEASES/next" "$HOME_OF_RELEASES/current"
   install_file 0755 "$HOME_OF_RELEASES/current/instance/relevo" "$COMMAND"
-  if [[ $ROLE == proxy ]]; then
+  if [[ $ROLE == proxy || -n $WITH_PROXY ]]; then
     install_file 0755 "$HOME_OF_RELEASES/current/instance/relevo-dashboard" "$COMMAND-dashboard"
   fi
 }
@@ -130,6 +130,7 @@ install_units() {
   systemctl daemon-reload
   if [[ -n $(unit_of_role) ]]; then systemctl enable -q "$(unit_of_role)"; fi
   if is_node; then systemctl enable -q relevo-formed.service; fi
+  if [[ -n $WITH_PROXY ]]; then systemctl enable -q relevo-proxy.service; fi
 }
 
 print_versions() {

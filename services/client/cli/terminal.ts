@@ -40,7 +40,7 @@ export function terminalEnvironment(): ProcessEnvironment {
     environment: process.env,
     directory: settingsDirectory(process.env, process.cwd()),
     userDirectory: invocationDirectory(process.env, process.cwd()),
-    planDirectory: process.env['RELEVO_UNDO_DIR'] || join(homedir(), '.relevo_undo'),
+    planDirectory: process.env['RELEVO_UNDO_DIR'] || join(findHome(), '.relevo_undo'),
     stdout,
     stderr,
     openInput: () => process.stdin,
@@ -93,5 +93,14 @@ function readVersion(): string {
 
 /** Returns the path of the file in which the prompt saves its lines. */
 export function homeHistoryFile(environment: CliEnvironment['environment']): string {
-  return environment['RELEVO_HISTORY'] ?? join(homedir(), '.relevo_history');
+  return environment['RELEVO_HISTORY'] ?? join(findHome(), '.relevo_history');
+}
+
+/** A user of systemd's `DynamicUser`, or of `docker run --user`, may have no home. Then this is the working directory. */
+function findHome(): string {
+  try {
+    return homedir();
+  } catch {
+    return process.cwd();
+  }
 }

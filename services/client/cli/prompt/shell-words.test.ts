@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { shellQuote } from '#core/text/shell-quote.js';
-import { splitWords } from './shell-words.js';
+import { mayHavePassword, splitWords } from './shell-words.js';
 
 describe('the words of a line', () => {
   test.each([
@@ -49,4 +49,11 @@ test('a path of Windows gets the quotes of cmd.exe, which the prompt reads too',
   const path = String.raw`D:\Data\José Ruiz\new\.relevo_undo\plan-1.jsonl`;
   expect(shellQuote(path)).toBe(`"${path}"`);
   expect(splitWords(shellQuote(path))).toEqual([path]);
+});
+
+test('user set may have a password, and set has none', () => {
+  expect(['user set shop secret --read app/', 'set a 1'].map(mayHavePassword)).toEqual([
+    true,
+    false,
+  ]);
 });

@@ -108,8 +108,8 @@ function isOpeningBracket(character: string): boolean {
 
 /** Whether a command may contain a password. Such a command is never printed or saved. */
 export function mayHavePassword(line: string): boolean {
-  // Matches --user, --password, `user add`, `user password`, `auth enable`, and a URL with credentials.
-  return /(?:^|\s)(?:--user|--password|user\s.*\b(?:add|password)\s|auth\s.*\benable\s)|:\/\/\S*@/s.test(
+  // Matches --user, --password, `user add`, `user set`, `user password`, `auth enable`, and a URL with credentials.
+  return /(?:^|\s)(?:--user|--password|user\s.*\b(?:add|set|password)\s|auth\s.*\benable\s)|:\/\/\S*@/s.test(
     line,
   );
 }

@@ -163,7 +163,7 @@ describe('the artefact, unpacked in an empty directory', () => {
   });
 
   test('shows NODE_NAME in cluster and inspect, and files understands it', async () => {
-    expect((await relevo('cluster')).match(/^[^\t\n]+/gm)).toEqual(['Michel', 'Chloé']);
+    expect((await relevo('cluster')).match(/^[^\t\n]+/gm)).toEqual(['NAME', 'Michel', 'Chloé']);
     expect(await relevo('files', 'Michel')).toContain('identity.json');
     expect(await relevo('inspect', join(root, 'Michel', 'kept'))).toContain(
       'Michel, node 1 of cluster',

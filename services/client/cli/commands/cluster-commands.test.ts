@@ -78,6 +78,7 @@ describe('cluster', () => {
 
     expect(exit).toBe(6);
     expect(out.trim().split('\n')).toEqual([
+      expect.stringMatching(/^NAME\tROLE(\t[A-Z ]+){12}$/),
       'ada\tleader ★\tyes\t3\t12\t12\t12\t0\t4\t150\t0\t127.0.0.1:6787\t4121\t0.1.0',
       'bob\tfollower\tyes\t3\t12\t10\t10\t2\t4\t150\t0\t127.0.0.1:6788\t4121\t0.1.0',
       '?\tunreachable\tno\t-\t-\t-\t-\t-\t-\t-\t-\t127.0.0.1:6789\t-\t-',
@@ -89,7 +90,7 @@ describe('cluster', () => {
     const full = { ...ada, state: ada.state && { ...ada.state, problem: 'disk-full' } };
     world.cluster = { ...threeNodes(), nodes: [full] };
 
-    expect((await world.run('cluster')).out).toMatch(/^ada\thalted \(disk-full\)\t/);
+    expect((await world.run('cluster')).out).toMatch(/^ada\thalted \(disk-full\)\t/m);
   });
 
   test('exits with 0 if all nodes are healthy, 5 while another may fail, 6 if none may', async () => {

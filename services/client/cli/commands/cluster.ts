@@ -264,6 +264,8 @@ function printStatus(invocation: Invocation, status: Status): ExitCode {
     for (const line of [...health, ...failoverLines(status)]) print.line(line);
     if (status.queued > 0) print.line(`requests that wait for a leader: ${status.queued}`);
   } else {
+    // Unlike keys and values, these numbers mean nothing without their names.
+    print.line(COLUMNS.join('\t'));
     print.table(COLUMNS, formatRows(status));
     if (status.health.isReadOnly === true) print.note(healthText(status.health));
   }

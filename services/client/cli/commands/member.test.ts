@@ -260,7 +260,7 @@ describe('replace', () => {
 });
 
 test('cluster takes the names that the proxy does not know from the members', async () => {
-  expect((await world.run('cluster')).out).toMatch(/^ada\tleader/);
+  expect((await world.run('cluster')).out).toMatch(/^ada\tleader/m);
 });
 
 test('update records another address', async () => {

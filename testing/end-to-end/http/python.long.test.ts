@@ -42,7 +42,12 @@ needs('python3', hasProgram('python3'))('the Python file', () => {
     let held = 0;
     const sockets = new Set<unknown>();
     const silent = await relay({ intercept: () => ++held > 0 });
-    const good = await relay({ intercept: ({ socket }) => sockets.add(socket).size === 0 });
+    const good = await relay({
+      delivers({ socket }, { headers }) {
+        sockets.add(socket);
+        return delete headers.connection;
+      },
+    });
     const program = `
 client = Relevo(proxies, timeout=1, patience=1.5)
 print(add(client), add(client), client.call('GET', '/v1/kv/n?wait=3s', headers={'If-None-Match': '*'}).status)`;

@@ -320,13 +320,17 @@ test('the command relevo gives passwords and values to root, but not to sudo, wh
   assert.match(host.read('log'), /^-- \S+ --caller=\d+\n$/);
 });
 
-test('the command relevo is killed first when memory runs out', () => {
-  expectSuccess('client 172.31.0.14 --plaintext');
+test.each([
+  [`follower ${LIST}`, true],
+  ['client 172.31.0.14', false],
+])('with %s, the command relevo is killed first when memory runs out: %s', (role, isFirst) => {
+  expectSuccess(`${role} --plaintext`);
   writeFileSync(
     host.path('opt/current/lib/bin/client.mjs'),
     "console.log(Number((await import('node:fs')).readFileSync('/proc/self/oom_score_adj')))",
   );
-  assert.equal(host.functions('relevo inspect').output, '1000\n');
+  const own = readFileSync('/proc/self/oom_score_adj', 'utf8');
+  assert.equal(host.functions('relevo inspect').output, isFirst ? '1000\n' : own);
 });
 
 test('the service becomes the owner of its files again', () => {

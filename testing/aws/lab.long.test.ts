@@ -22,7 +22,9 @@ const markedIn = (...texts: string[]): string[] =>
 
 /** The names of the blocks that the lab's code takes from the pages. */
 function takenByLab(): string[] {
-  const code = ['testing/aws/lab/five-hosts', 'testing/aws/lab/account'].flatMap(textsIn).join('');
+  const code = ['five-hosts', 'account', 'production']
+    .flatMap((name) => textsIn(`testing/aws/lab/${name}`))
+    .join('');
   const calls = code.matchAll(/pages\s*\.take\('([\w.-]+)'\)/g);
   return [...new Set([...calls].map(([, name = '']) => name))].sort();
 }

@@ -113,4 +113,9 @@ export const PROGRAMS: readonly Program[] = [
     file: 'dist/testing/aws/lab/five-hosts/main.js',
     checks: 'the commands of docs/ec2.md, on five hosts with systemd',
   },
+  {
+    name: 'production',
+    file: 'dist/testing/aws/lab/production/main.js',
+    checks: 'docs/production.md and the page for a team, on four hosts with systemd',
+  },
 ];

@@ -84,6 +84,7 @@ export const CI: Plan = {
     needing('zsh', stage('zip', FROM_ZIP, LOAD_ON_OLDEST_NODE)),
     jest('install', '', INSTALL_TEST),
     program('lab', '--short'),
+    program('production', '--short'),
   ],
   background: [
     stage('verify', 'npm run -s verify'),
@@ -187,6 +188,7 @@ const INSTALLATION = [
   program('backup-check', '--cluster 64 --file 640 --log 192'),
   program('upgrade', '--rounds 2 --rate 1000'),
   program('lab'),
+  program('production'),
   program('aws'),
   stage('containers', CONTAINERS),
   stage('arm', `${CONTAINERS} --arm`),

@@ -59,12 +59,14 @@ export const TOPICS = {
     'Clients of etcd': 'etcdctl, compatible, drop-in replacement',
     'What differs from etcd': 'features that are not supported, missing',
   },
+  'Set up production': {
+    'Set up production': 'two proxies, redundancy, run as a service in the background',
+  },
   'Operate a cluster': {
     'How many nodes to run': 'cluster size, single node, two, three, five, seven, fault tolerance',
     'What happens when a node fails':
       'leader, follower or proxy fails, new leader, failover, clients find the leader, lose data or writes, follower is behind or lags, comes back',
-    'Deploy on your own servers':
-      'several machines, network, remote, production, two proxies, redundancy, run as a service in the background',
+    'Deploy on your own servers': 'several machines, network, remote',
     'Check the cluster': 'status, is it running, who is the current leader, problem',
     Logs: 'log file, log level, debug output',
     'Add a node': 'join, grow, more nodes',

@@ -41,7 +41,11 @@ export function parseRights(invocation: Invocation, options: RightOptions): Perm
   for (const [access, words] of given) {
     for (const key of words.map((word) => Buffer.from(invocation.key(word)))) {
       if (key.length === 0) throw new UsageError(`the keys of --${access} are empty`);
-      const right = { key, end: key.at(-1) === SLASH ? Buffer.from(endOfPrefix(key)) : null, access };
+      const right = {
+        key,
+        end: key.at(-1) === SLASH ? Buffer.from(endOfPrefix(key)) : null,
+        access,
+      };
       const earlier = rights.get(rangeOf(right))?.access ?? access;
       rights.set(rangeOf(right), earlier === access ? right : { ...right, access: 'read-write' });
     }

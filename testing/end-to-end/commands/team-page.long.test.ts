@@ -129,15 +129,19 @@ needs('gunicorn, and a Node that runs TypeScript', canRun)('the page', () => {
     const start = openProject(fixture);
     await start(commandsOf('Staging and production').join('\n')).ended;
     const [{ port } = { port: 0 }] = await chooseNodePorts(1, portsOfCluster());
-    const [run = '', pipeline = ''] = commandsOf('A rollout');
+    const [, pipeline = ''] = commandsOf('A rollout');
+    // The lab runs the units themselves.
+    const [, run = ''] = /^ExecStart=(relevo run .*\n.*)$/m.exec(PAGE) ?? [];
     const shop = start(
-      `exec ${run.replace('-b :', '-b 127.0.0.1:').replaceAll('8000', `${port}`)}`,
+      `exec ${run.replace('/var/lib/shop/', '').replaceAll('%i', `127.0.0.1:${port}`)}`,
     );
     await until('it is announced', () => shop.seen.err.includes('is announced'));
     expect(await (await fetch(`http://127.0.0.1:${port}/`)).text()).toBe('db.example:5432');
 
     const waiting = start(pipeline);
-    await until('it lists the shop', () => waiting.seen.out.includes('"services/web/1 at '));
+    await until('it lists the shop', () =>
+      waiting.seen.out.includes(`"services/web/127.0.0.1:${port} at `),
+    );
     expect((await shop.stop()).exitCode).toBe(0);
     await until('it sees the shop leave', () => waiting.seen.out.includes('has left'));
     expect((await waiting.ended).stderr).toContain('has 0 members, but --expect is 3');

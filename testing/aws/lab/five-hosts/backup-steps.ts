@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Step } from '../course.js';
 import { until } from '../machine/until.js';
 import { GATEWAY } from '../machine/site.js';
-import { FIVE } from './five-hosts.js';
+import { FIVE, INSTALL_TLS } from './five-hosts.js';
 import type { FiveHosts } from './five-hosts.js';
 import { startS3Server } from '../machine/s3-server.js';
 import { Terminal } from '../machine/terminal.js';
@@ -14,6 +14,9 @@ const INTERVAL = `RELEVO_ARCHIVE_INTERVAL=${INTERVAL_MS / 1_000}s`;
 const MISSING_MS_MAX = INTERVAL_MS + 1_000;
 const LOAD_MS = 10_000;
 const VALUE_BYTES = 1_024;
+const START_ARCHIVE = `scp archive.env proxy:
+ssh proxy sudo bash install.sh proxy $NODES --plaintext --archive $ARCHIVE --archive-env archive.env`;
+const VERIFY_ARCHIVE = 'ssh proxy relevo archive verify $ARCHIVE';
 
 /** Writes PREFIX0, PREFIX1 and so on. After each acknowledgement, it prints the milliseconds since its start. */
 const writerOf = (prefix: string): string => `/opt/relevo/node --input-type=module -e '
@@ -26,7 +29,7 @@ for (let n = 0; ; n++) {
 }'`;
 
 const typed = (world: FiveHosts, lines: string): Promise<string> =>
-  world.type(`${world.pages.take('archive-location')}\n${lines}`).succeeded();
+  world.type(`ARCHIVE=s3://my-bucket/relevo\n${lines}`).succeeded();
 
 const saveSettings = (world: FiveHosts, ...lines: string[]): Promise<string> =>
   typed(world, `cat >archive.env <<'END'\n${lines.join('\n')}\nEND`);
@@ -111,8 +114,8 @@ export const allLost: Step<FiveHosts> = {
     await typed(world, world.pages.take('install'));
     const variables = await startS3Server(GATEWAY, 'my-bucket');
     await saveSettings(world, INTERVAL, ...Object.entries(variables).map((pair) => pair.join('=')));
-    const verify = world.pages.take('verify-archive');
-    await typed(world, world.pages.take('start-archive'));
+    const verify = VERIFY_ARCHIVE;
+    await typed(world, START_ARCHIVE);
     await writeAndArchive(world, verify);
     const counts = new Map<string, number>();
     const results: string[] = [];
@@ -149,18 +152,18 @@ export const restoreInPlace: Step<FiveHosts> = {
     await world.launchAnew();
     await typed(world, world.pages.take('copy'));
     await typed(world, world.pages.take('certificates'));
-    await typed(world, world.pages.take('install-tls'));
+    await typed(world, INSTALL_TLS);
     await typed(world, 'ssh client relevo auth enable secret');
     await saveSettings(world, INTERVAL, 'RELEVO_USER=root:secret');
-    const verify = inFolder(world.pages.take('verify-archive'));
-    await typed(world, inFolder(world.pages.take('start-archive')));
+    const verify = inFolder(VERIFY_ARCHIVE);
+    await typed(world, inFolder(START_ARCHIVE));
     await writeAndArchive(world, verify, login);
 
     await typed(world, world.pages.take('save-backup').replace('relevo backup', `$& ${login}`));
     await typed(world, `ssh client relevo set state wrong ${login}`);
     const text = await typed(world, withTls(world.pages.take('restore-same-hosts')));
     assert.match(text, /created for ada/);
-    await typed(world, world.pages.take('install-tls'));
+    await typed(world, INSTALL_TLS);
     await waitUntilHealthy(world);
     assert.equal(await world.host('client').must(`relevo get state ${login}`), 'archived');
     assert.equal((await world.host('client').run('relevo get state')).status, 2);

@@ -20,6 +20,14 @@ const NUMBERS = { ada: 11, bob: 12, cy: 13, proxy: 14, client: 15, dee: 16 } as 
 export type HostName = keyof typeof NUMBERS;
 export const FIVE = ['ada', 'bob', 'cy', 'proxy', 'client'] as const;
 
+/** Installs the five hosts with the certificates of docs/tls.md. */
+export const INSTALL_TLS = `for host in ada bob cy proxy client; do scp -r certificates/*/$host "\${host}:"; done
+ssh ada    sudo bash install.sh leader   $NODES --certificates ada
+ssh bob    sudo bash install.sh follower $NODES --certificates bob
+ssh cy     sudo bash install.sh follower $NODES --certificates cy
+ssh proxy  sudo bash install.sh proxy    $NODES --certificates proxy
+ssh client sudo bash install.sh client   $PROXY --nodes $NODES --certificates client`;
+
 const PRIVATE = '172.31.0';
 const PUBLIC = '203.0.113';
 

@@ -3,8 +3,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPOSITORY } from '#testing/fault-injection/repository.js';
 
-/** The pages that have commands for the hosts of docs/ec2.md. */
-export const PAGES = ['docs/ec2.md', 'docs/operate.md', 'docs/tls.md', 'docs/backup.md'];
+/** The pages that have commands for the hosts of install.sh. */
+export const PAGES = [
+  'docs/ec2.md',
+  'docs/operate.md',
+  'docs/tls.md',
+  'docs/backup.md',
+  'docs/production.md',
+];
 
 export interface Block {
   /** The name in the code fence: ```sh lab=NAME */

@@ -9,7 +9,7 @@ import type { Step } from '../course.js';
 import { until } from '../machine/until.js';
 import { allLost, restoreInPlace } from './backup-steps.js';
 import { BUCKET } from '../machine/downloads.js';
-import { FIVE } from './five-hosts.js';
+import { FIVE, INSTALL_TLS } from './five-hosts.js';
 import type { FiveHosts, HostName } from './five-hosts.js';
 import { Terminal } from '../machine/terminal.js';
 
@@ -270,7 +270,7 @@ const certificates: Step<FiveHosts> = {
     await world.launchAnew();
     await typed(world, world.pages.take('copy'));
     await typed(world, world.pages.take('certificates'));
-    await typed(world, world.pages.take('install-tls'));
+    await typed(world, INSTALL_TLS);
     await writesAndReads(world);
     await dashboard.run(world);
     const plain =

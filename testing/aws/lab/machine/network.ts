@@ -66,6 +66,11 @@ export class Network {
     await ip(`-n ${space} link set eth0 down`);
   }
 
+  async plugIn({ space }: Card): Promise<void> {
+    await ip(`-n ${space} link set eth0 up`);
+    await ip(`-n ${space} route add default via ${this.#gateway}`);
+  }
+
   async disconnect({ space }: Card): Promise<void> {
     if (!this.#cards.delete(space)) return;
     // An earlier update of the filters may still use the namespace.

@@ -29,6 +29,11 @@ const PACKAGES = [
   'bsdutils',
   // cloud-init depends on this package, under a name that debootstrap can't resolve.
   'python3-cffi-backend',
+  // For the host of a team's programs. Their services stay off until a step starts them.
+  'nginx',
+  'gunicorn',
+  'python3-flask',
+  'prometheus',
 ];
 
 /**
@@ -43,6 +48,8 @@ debootstrap --variant=minbase --include="$PACKAGES" "$SUITE" "$WORK/tree" || {
 }
 rm -rf "$WORK"/tree/var/cache/apt/archives/*.deb "$WORK"/tree/usr/share/doc "$WORK"/tree/usr/share/man
 rm -rf "$WORK"/tree/usr/share/locale "$WORK"/tree/var/lib/apt/lists "$WORK"/tree/etc/machine-id
+rm "$WORK"/tree/etc/systemd/system/multi-user.target.wants/nginx.service
+rm "$WORK"/tree/etc/systemd/system/multi-user.target.wants/prometheus.service
 cp -a "$WORK/tree" "$TARGET"
 `;
 

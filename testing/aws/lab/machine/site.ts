@@ -49,12 +49,13 @@ export class Site {
     address: string,
     publicKey: string,
     userData: string | null = null,
+    memoryMiB = MEMORY_MIB,
   ): Promise<Instance> {
     const files = {
       'etc/sudoers.d/ubuntu': 'ubuntu ALL=(ALL) NOPASSWD:ALL\n',
       'etc/skel/.ssh/authorized_keys': publicKey,
     };
-    const image = { files, mounts: [], hasSsh: true, memoryMiB: MEMORY_MIB };
+    const image = { files, mounts: [], hasSsh: true, memoryMiB };
     const instance = await this.#start(host, { address, group: 'relevo' }, image, userData);
     await instance.must('useradd --create-home --shell /bin/bash --password "*" ubuntu');
     return instance;
@@ -95,6 +96,13 @@ export class Site {
     await this.network.unplug(instance.settings.card);
     await instance.terminate();
     await this.network.disconnect(instance.settings.card);
+  }
+
+  /** The instance sends and receives nothing while `during` runs. */
+  async silence({ settings: { card } }: Instance, during: () => Promise<unknown>): Promise<void> {
+    await this.network.unplug(card);
+    await during();
+    await this.network.plugIn(card);
   }
 
   /**

@@ -96,7 +96,7 @@ export function homeHistoryFile(environment: CliEnvironment['environment']): str
   return environment['RELEVO_HISTORY'] ?? join(findHome(), '.relevo_history');
 }
 
-/** A user of systemd's `DynamicUser`, or of `docker run --user`, may have no home. Then this is the working directory. */
+/** A user of systemd's `DynamicUser`, or of `docker run --user`, may have no home. */
 function findHome(): string {
   try {
     return homedir();

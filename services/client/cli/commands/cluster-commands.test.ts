@@ -188,7 +188,7 @@ describe('cluster', () => {
 
     const { out } = await world.run('cluster', '--node', '6787');
 
-    expect(out.trim().split('\n').slice(1)).toEqual([
+    expect(out.trim().split('\n').slice(2)).toEqual([
       'bob\tfollower\tyes\t3\t11\t-\t-\t-\t-\t-\t-\t127.0.0.1:6788\t-\t-',
       'cy\treachable\tyes\t3\t-\t-\t-\t-\t-\t-\t-\t127.0.0.1:6788\t-\t-',
       'cy\tunreachable\tno\t3\t-\t-\t-\t-\t-\t-\t-\t127.0.0.1:6789\t-\t-',

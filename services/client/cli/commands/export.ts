@@ -41,7 +41,7 @@ value, a prefix without keys, and more than import reads. A later prefix wins.
                with /, and warns of a value that one of them will misread.
                Never let a shell read it, which could run a value.
   shell        for sh: db/host becomes export DB_HOST='...'
-  docker       for docker run --env-file: DB_HOST=..., without line breaks
+  docker       for docker run --env-file: DB_HOST=value, without line breaks
   json         one flat object, whose values are text
   nested-json  nested objects, with lists. 5432, true and null get their type,
   yaml         but 1.10, 007 and no stay text.

@@ -146,7 +146,10 @@ sudo systemctl stop ${REPLICAS}`);
     const status = (port: number) =>
       world.web.run(`curl -so /dev/null -w '%{http_code}' localhost:${port}`);
     assert.deepEqual([(await status(8000)).output, (await status(8666)).output], ['502', '000']);
-    assert.equal(await world.web.must("systemctl --failed --no-legend 'shop*' 'upstream*'"), '');
+    assert.equal(
+      await world.web.must("systemctl list-units --failed --no-legend 'shop*' 'upstream*'"),
+      '',
+    );
     await world.onWeb(`sudo systemctl start upstream ${REPLICAS}`);
     await untilListed(world, 3);
     return '502 without a replica';

@@ -68,8 +68,8 @@ export const backups: Target<Uint8Array> = {
   ),
   take(bytes) {
     const backup = read(bytes, Infinity);
-    // The reader copies an unfinished line for each part, so a long input gets longer parts.
-    const parted = read(bytes, 1 + (bytes.length % 37) + Math.floor(bytes.length ** 2 / 2 ** 23));
+    // Each part is an allocation, so a long input gets longer parts.
+    const parted = read(bytes, 1 + (bytes.length % 37) + Math.floor(bytes.length / 1_000));
     if (typeof backup === 'string') {
       checkMessage(backup);
       holds(

@@ -7,17 +7,12 @@ export const CHECK_INTERVAL_MS = 1_000;
 const FAILED_CHECKS_MAX = 3;
 
 export class Health {
-  #healthySince = Infinity;
-  #failures = 0;
+  /** The failed checks in a row. Before its first check, a service is not healthy. */
+  #failures = FAILED_CHECKS_MAX;
   #checkAt = 0;
 
   get isHealthy(): boolean {
-    return this.#healthySince < Infinity;
-  }
-
-  /** When the service has become healthy, or Infinity. */
-  get healthySince(): number {
-    return this.#healthySince;
+    return this.#failures < FAILED_CHECKS_MAX;
   }
 
   /** When the next check is due. It is Infinity during a check. */
@@ -35,7 +30,5 @@ export class Health {
   onChecked(hasPassed: boolean, now: number): void {
     this.#checkAt = now + CHECK_INTERVAL_MS;
     this.#failures = hasPassed ? 0 : this.#failures + 1;
-    if (hasPassed) this.#healthySince = Math.min(this.#healthySince, now);
-    else if (this.#failures >= FAILED_CHECKS_MAX) this.#healthySince = Infinity;
   }
 }

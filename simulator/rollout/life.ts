@@ -29,6 +29,10 @@ export class Life {
   #wasDraining = false;
   #firstPassAt = Infinity;
   #failedChecks = 0;
+  /** For how long the host was paused during this trial, and how much of that certainly proves nothing. */
+  #pausedMs = 0;
+  #unseenMs = 0;
+  #pausedSince = Infinity;
   /** It is Infinity while the key is announced. */
   #withdrawnAt = -Infinity;
   /** The trials that have failed since the last change, and when the last one did. */
@@ -93,12 +97,15 @@ export class Life {
   /** Checks that nothing waits for too long. */
   onSecond({ settings: { fingerprint }, startedAt, isEnding }: Program): void {
     const { now, plan } = this.#world;
+    this.#pausedSince = now < this.#host.pausedUntil ? Math.min(this.#pausedSince, now) : Infinity;
+    if (now >= this.#pausedSince) this.#pausedMs += 1_000;
+    if (now >= this.#pausedSince + 6_000 && this.isServing) this.#unseenMs += 1_000;
     if (isEnding || this.isStopping || this.isServing || now < this.#host.pausedUntil + 15_000)
       return;
     this.require(this.#withdrawnAt < Infinity, 'keeps its key after three failed checks');
     if (this.verdict === 'good' || this.#failedChecks < 6) return;
     this.require(
-      this.verdict === 'failed' || now < startedAt + plan.trialMs + 5_000,
+      this.verdict === 'failed' || now < startedAt + plan.trialMs + this.#pausedMs + 5_000,
       'never ends its trial',
     );
     const isOverdue = now > this.#failedAt + 10_000 * 2 ** this.#failures;
@@ -123,6 +130,7 @@ export class Life {
     this.#crashed.delete(fingerprint);
     this.#mayRunNewest ||= fingerprint === this.#newest.fingerprint;
     [this.verdict, this.#firstPassAt, this.#failedChecks] = ['open', Infinity, 0];
+    [this.#pausedMs, this.#unseenMs] = [0, 0];
   }
 
   #onWithdraw(): void {
@@ -134,7 +142,8 @@ export class Life {
   }
 
   #onGood({ fingerprint }: Settings): void {
-    const { now, plan } = this.#world;
+    const { plan } = this.#world;
+    const now = this.#world.now - this.#unseenMs;
     const { startedAt = -Infinity } = this.#host.run?.program ?? {};
     const proofMs = this.#proved.has(fingerprint) ? 3_000 : 30_000;
     const hasPassed = plan.hasCheck

@@ -21,7 +21,14 @@ import {
   type SupervisorEvent,
   type SupervisorOptions,
 } from './supervisor.js';
-import { haveSameTags, haveSameVariables, labelOf, type Label, type Version } from './version.js';
+import {
+  haveSameTags,
+  haveSameVariables,
+  labelOf,
+  withTagsOf,
+  type Label,
+  type Version,
+} from './version.js';
 
 export const LEASE_MS = 10_000;
 const RENEWAL_MS = 3_000;
@@ -75,6 +82,10 @@ export class Member<V extends Version> {
   #failure: { readonly version: V; readonly reason: string } | null = null;
   /** Whether the program has ever been restarted for a change. */
   #hasChanged = false;
+  /** Whether it was healthy before its last change. */
+  #wasHealthy = false;
+  /** Our newest settings when the stored failure has stopped us. */
+  #stoppedWith: V | null = null;
   /** The write that is on its way. */
   #write: Write | null = null;
   /** Our record in the store, as JSON. It is empty if we do not know it. */
@@ -112,6 +123,7 @@ export class Member<V extends Version> {
     }
     const actions = this.#supervisor.handle(own, now);
     for (const action of actions) this.#onAction(action);
+    this.#stoppedWith = this.#isStopped ? this.#supervisor.newest : null;
     return [...actions, ...this.#restartIfAllowed(now), ...this.#writeIfDue(now)];
   }
 
@@ -155,6 +167,7 @@ export class Member<V extends Version> {
     } else if (turn === null && this.#maySkipQueue) version = supervisor.newest;
     if (version === null) return [];
     this.#hasChanged = true;
+    this.#wasHealthy = supervisor.state === 'healthy';
     return supervisor.restartWith(version, now);
   }
 
@@ -188,13 +201,13 @@ export class Member<V extends Version> {
     return others.length === 0 ? {} : null;
   }
 
-  /** Whether a failure stops this member. */
+  /** Whether a failure stops this member. A change that leaves the variables equal would only repeat it. */
   get #isStopped(): boolean {
     const turn = this.#records?.turn.value ?? null;
     if (this.#records === null || turn === null) return false;
-    return (
-      failureOf(turn, this.#records) !== null && !hasChangedSince(turn, this.#supervisor.newest)
-    );
+    const { newest } = this.#supervisor;
+    const isSame = !hasChangedSince(turn, newest) || haveSameVariables(newest, this.#stoppedWith);
+    return failureOf(turn, this.#records) !== null && isSame;
   }
 
   get #hasReadOwnWrites(): boolean {
@@ -271,7 +284,11 @@ export class Member<V extends Version> {
       state === 'healthy' && haveSameTags(current.tags, stored.tags) && (isOurs || provesCurrent);
     // The next turn waits until the failed member is back.
     const isReturning = records.members.get(stored.member)?.value.state === 'starting';
-    return isRefuted || (!this.#isStopped && !isReturning) ? null : stored;
+    if (isRefuted || (!this.#isStopped && !isReturning)) return null;
+    // A failure gets the new tags of its variables, so that new members and `relevo rollout` see that it still holds.
+    const isOursToKeep = isOurs || !records.members.has(stored.member);
+    if (!isOursToKeep || !this.#isStopped || !hasChangedSince(stored, newest)) return stored;
+    return { ...stored, tags: withTagsOf(stored.tags, newest.tags), revision: records.revision };
   }
 
   #claim(records: Records, now: number): Step | null {
@@ -288,11 +305,13 @@ export class Member<V extends Version> {
   }
 
   #toTurn(version: V, failure: string | null, records: Records): Turn {
-    const { newest, good } = this.#supervisor;
+    const { state, newest, good } = this.#supervisor;
     const { id: member, name } = this.#options;
     const isNewest = haveSameVariables(version, newest);
     const label = isNewest ? { tags: newest.tags, revision: records.revision } : labelOf(version);
     const lastGood = good === null ? this.#proof.value : labelOf(good);
-    return { member, name, ...label, lastGood, failure };
+    const isUntouched = this.#turn?.hasBegun === false || version.problem !== null;
+    const wasHealthy = isUntouched ? state === 'healthy' : this.#wasHealthy;
+    return { member, name, ...label, lastGood, wasHealthy, failure };
   }
 }

@@ -3,7 +3,15 @@ import type { MemberRecord, Turn } from './records.js';
 
 const [OLD, NEW] = [{ 'a/': 'old' }, { 'a/': 'new' }];
 const DONE = { state: 'healthy', running: NEW, isGood: true, newest: NEW } as const;
-const TURN = { member: 'm0', name: 'm0', tags: NEW, revision: 5, lastGood: null, failure: null };
+const TURN = {
+  member: 'm0',
+  name: 'm0',
+  tags: NEW,
+  revision: 5,
+  lastGood: null,
+  wasHealthy: true,
+  failure: null,
+};
 
 function judge(members: readonly Partial<MemberRecord>[], turn: Turn | null = null) {
   const entries = members.map((each, at) => {

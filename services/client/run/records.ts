@@ -3,7 +3,7 @@
  * rollout` share these rules. No record has a value or its hash, because values may be secrets.
  */
 import type { ProgramState } from './supervisor.js';
-import { haveSameTags, type Label, type Tags, type Version } from './version.js';
+import { haveSameTags, withTagsOf, type Label, type Tags, type Version } from './version.js';
 
 /** It has the member's lease. */
 export interface MemberRecord {
@@ -23,6 +23,8 @@ export interface Turn extends Label {
   readonly member: string;
   readonly name: string;
   readonly lastGood: Label | null;
+  /** If the member was not healthy before, its failure may have a cause of its own. */
+  readonly wasHealthy: boolean;
   /** What has happened to the member, such as `has failed with status 1`. It is null while the turn runs. */
   readonly failure: string | null;
 }
@@ -53,14 +55,12 @@ export function failureOf(turn: Turn, { members }: Records): string | null {
  * other prefixes than the turn, and then has only the revisions of its keys.
  */
 export function hasChangedSince(turn: Turn, now: Pick<Version, 'tags' | 'writtenAt'>): boolean {
-  const differs = ([prefix, tag]: [string, string]): boolean => (now.tags[prefix] ?? tag) !== tag;
-  return now.writtenAt > turn.revision || Object.entries(turn.tags).some(differs);
+  return now.writtenAt > turn.revision || !haveSameTags(turn.tags, withTagsOf(turn.tags, now.tags));
 }
 
 /** Whether the member runs other settings than the store has. `store` need not have each of its prefixes. */
 export function isBehind({ running, newest }: MemberRecord, store: Tags): boolean {
-  const known = Object.entries(newest).map(([prefix, tag]) => [prefix, store[prefix] ?? tag]);
-  return !haveSameTags(running, Object.fromEntries(known) as Tags);
+  return !haveSameTags(running, withTagsOf(newest, store));
 }
 
 /** The change may be the repair of an unhealthy member, and its restart costs nothing. */

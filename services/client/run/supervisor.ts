@@ -88,7 +88,7 @@ export class Supervisor<V extends Version> {
    */
   #phase: 'new' | 'running' | 'draining' | 'restarting' | 'exited' | 'finished' = 'new';
   #actions: SupervisorAction<V>[] = [];
-  #trial = new Trial(false, Infinity);
+  #trial = new Trial(false, Infinity, 0);
   #current: V;
   #newest: V;
   #good: V | null;
@@ -358,7 +358,7 @@ export class Supervisor<V extends Version> {
     if (haveSameVariables(version, this.#newest)) this.#mayTryNewest = true;
     [this.#phase, this.#current, this.#switchAt] = ['running', version, Infinity];
     this.#crashed = this.#crashed.filter((each) => !haveSameVariables(each, version));
-    this.#trial = new Trial(hasCheck, now + trialMs);
+    this.#trial = new Trial(hasCheck, trialMs, now);
     this.#adoptTags();
     this.#actions.push({ type: 'start', version: this.#current, cause });
   }

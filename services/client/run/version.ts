@@ -27,5 +27,9 @@ export function haveSameTags(a: Tags, b: Tags | undefined): boolean {
   return prefixes.every((prefix) => a[prefix] === b[prefix]);
 }
 
+/** Returns the prefixes of `tags`, with the tags of `newer` where it has them. */
+export const withTagsOf = (tags: Tags, newer: Tags): Tags =>
+  Object.fromEntries(Object.entries(tags).map(([prefix, tag]) => [prefix, newer[prefix] ?? tag]));
+
 export const haveSameVariables = (a: Version, b: Version | null): boolean =>
   a.fingerprint === b?.fingerprint;

@@ -168,6 +168,9 @@ test('a member names its missing rights, and the commands work as printed', asyn
   const { status, out, err } = await spawnRelevo(line.split(' '), { environment });
   const commands = err.match(/(?<=^ {2}relevo )role permit .*/gm) ?? [];
   expect([status, out, commands.length]).toEqual([2, '', 3]);
+  expect((await relevo(['rollout', 'r/'], { environment })).err).toContain(
+    'permit app read r/ --prefix',
+  );
   for (const each of commands) await outputOf(fixture.relevo(...`${each}:secret`.split(' ')));
   expect(await spawnRelevo(line.split(' '), { environment })).toMatchObject({
     status: 0,
@@ -179,6 +182,7 @@ test.each([
   ['run a/ --rollout r/ -- true', '--rollout needs --check'],
   ['run a/ --check http://a/ --rollout a/r/ -- true', 'overlaps with the settings'],
   ['run a/ --register k -- true', 'Expected KEY=VALUE'],
+  ['run a/ --check htp://u:secret@a -- true', 'relevo: --check needs a URL'],
   ['rollout r', 'end the prefix with a separator'],
 ])('refuses %s', async (line, message) => {
   expect(await relevo(line.split(' '))).toMatchObject({
@@ -198,6 +202,7 @@ test('a member starts beside invalid settings and in a read-only cluster, and --
   };
   expect((await rollout('--wait', '100ms')).err).toContain('has 0 members, but --expect is 1');
   await client.put('a/v', '1');
+  await client.put('a/session', 'no setting', { ttl: 600 });
   const first = await start('--cache', 'cache');
   await first.prints('started 1');
   await outputOf(rollout());
@@ -214,11 +219,22 @@ test('a member starts beside invalid settings and in a read-only cluster, and --
   const failures = () =>
     (first.seen.err + second.seen.err).split('previous settings back').length - 1;
   await until('it falls back', () => failures() === 1);
+  // Equal variables are no new change.
+  await client.put('a/v', 'bad');
+  expect([(await rollout()).status, failures()]).toEqual([1, 1]);
   expect((await rollout('--retry')).status).toBe(1);
   await until('it has tried again', () => failures() === 2);
 
   await client.put('a/v', '1');
   await outputOf(rollout());
+  second.check.status = 500;
+  await until('it is unhealthy', async () => (await rollout()).out.includes('is unhealthy'));
+  await client.put('a/v', 'bad');
+  expect((await rollout()).err).toMatch(
+    new RegExp(`pid ${second.ended.child.pid}".*\\n.*repair it or stop it`),
+  );
+
+  await client.put('a/v', '1');
   await outputOf(fixture.relevo('read-only', 'on'));
   const third = await start();
   await third.prints('started 1');

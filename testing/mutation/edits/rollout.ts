@@ -8,6 +8,13 @@ const UNCHECKED = { service: { mode: 'restart', hasCheck: false, faultMs: 15_000
 
 const EDITS: readonly Edit[] = [
   {
+    name: 'the pause of a host counts as a part of its trial',
+    file: inRun('trial'),
+    right: 'Math.min(now - this.#seenAt, STEP_MS)',
+    wrong: 'now - this.#seenAt',
+    symptom: 'calls settings good too early',
+  },
+  {
     name: 'settings are good after 10 s of passed checks',
     file: inRun('trial'),
     right: 'PROOF_MS = 30_000',
@@ -24,8 +31,8 @@ const EDITS: readonly Edit[] = [
   {
     name: 'without a check, settings are good before the trial has ended',
     file: inRun('supervisor'),
-    right: 'now + trialMs)',
-    wrong: 'now + (hasCheck ? trialMs : 10_000))',
+    right: 'trialMs, now)',
+    wrong: 'hasCheck ? trialMs : 10_000, now)',
     symptom: 'calls settings good too early',
     course: UNCHECKED,
   },
@@ -190,15 +197,16 @@ const EDITS: readonly Edit[] = [
   {
     name: 'a failure does not stop members with other prefixes',
     file: inRun('records'),
-    right: '(now.tags[prefix] ?? tag) !== tag',
-    wrong: 'now.tags[prefix] !== tag',
+    right: 'withTagsOf(turn.tags, now.tags)',
+    wrong: 'now.tags',
     symptom: 'takes a turn after a failure',
   },
   {
     name: 'the next change does not end a failure',
     file: inRun('records'),
-    right: 'return now.writtenAt > turn.revision || Object.entries(turn.tags).some(differs);',
-    wrong: 'return false;',
+    right:
+      'now.writtenAt > turn.revision || !haveSameTags(turn.tags, withTagsOf(turn.tags, now.tags))',
+    wrong: 'false',
     symptom: 'a good change has not arrived',
   },
   {
@@ -253,8 +261,8 @@ const EDITS: readonly Edit[] = [
   {
     name: 'a member that has not seen the settings counts as done',
     file: inRun('records'),
-    right: 'store[prefix] ?? tag',
-    wrong: 'tag',
+    right: 'withTagsOf(newest, store)',
+    wrong: 'newest',
     symptom: 'although the rollout is reported as done',
   },
 ];

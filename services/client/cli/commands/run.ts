@@ -20,7 +20,8 @@ interface Options extends Omit<RunOptions, 'trial' | 'entry' | 'keys'> {
 
 export function parseUrl(text: string): URL {
   if (/^https?:\/\//i.test(text) && URL.canParse(text)) return new URL(text);
-  throw new InvalidArgumentError('Expected a URL such as http://127.0.0.1:8000/health.');
+  // Commander's own error would quote the text, which may have a password.
+  throw new UsageError('--check needs a URL such as http://127.0.0.1:8000/health');
 }
 
 function parseEntry(text: string): [string, string] {

@@ -1,11 +1,11 @@
 /** Finds the settings with which `relevo run` starts: in the cluster, or in its cache. */
 import { toClientOptions } from '#library/configuration.js';
 import { timeoutUntil } from '#library/durations.js';
-import { hasCode, Relevo, RelevoError, type RelevoClient } from '#library/index.js';
-import { readSnapshot, type Snapshot, type Source } from '#library/settings/layers.js';
+import { Relevo, RelevoError, type RelevoClient } from '#library/index.js';
+import type { Snapshot, Source } from '#library/settings/layers.js';
 import type { Invocation } from '../invocation.js';
 import type { Cached } from './cache.js';
-import { requireRights, type Need } from './rights.js';
+import { readPermitted, requireRights, type Need } from './rights.js';
 
 /** With a cache, the start waits this long for the cluster, unless the user sets a timeout. It outlasts a failover. */
 const CACHE_AFTER_MS = 5_000;
@@ -30,18 +30,8 @@ export async function readFirst(
 ): Promise<FirstRead> {
   const { settings } = invocation;
   const read = async (client: RelevoClient, timeoutMs: number): Promise<Snapshot> => {
-    const snapshot = await readSnapshot(client, sources, {
-      ...invocation.readOptions(),
-      timeoutMs,
-    }).catch(async (error: unknown) => {
-      const reads = sources.map(({ prefix }): Need => ({
-        key: prefix,
-        isPrefix: true,
-        access: 'read',
-      }));
-      if (hasCode(error, 'permission-denied')) await requireRights(client, [...needs, ...reads]);
-      throw error;
-    });
+    const options = { ...invocation.readOptions(), timeoutMs };
+    const snapshot = await readPermitted(client, sources, options, needs);
     await requireRights(client, needs);
     return snapshot;
   };

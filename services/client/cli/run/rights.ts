@@ -1,12 +1,14 @@
-/** Checks the rights of `run` and `register` at their start, and tells the user how to get a missing one. */
+/** Checks the rights of `run`, `register` and `rollout`, and tells the user how to get a missing one. */
 import {
   hasCode,
   RelevoError,
   type Permission,
+  type ReadOptions,
   type RelevoClient,
   type TxnOperation,
 } from '#library/index.js';
 import { permitCommand, type Right } from '#library/permit-command.js';
+import { readSnapshot, type Snapshot, type Source } from '#library/settings/layers.js';
 import { PreconditionFailed } from '../exit-code.js';
 
 /** An outage delays the program's start by this time, and no more. */
@@ -38,6 +40,26 @@ export async function requireRights(
   throw new PreconditionFailed(
     `${denied.reason}; to give the missing rights:\n  ${commands.join('\n  ')}`,
   );
+}
+
+/** Like `readSnapshot`. After a refusal, it names the commands for all missing rights, also for `others`. */
+export async function readPermitted(
+  client: RelevoClient,
+  sources: readonly Source[],
+  options: ReadOptions,
+  others: readonly Need[] = [],
+): Promise<Snapshot> {
+  try {
+    return await readSnapshot(client, sources, options);
+  } catch (error) {
+    const reads = sources.map(({ prefix }): Need => ({
+      key: prefix,
+      isPrefix: true,
+      access: 'read',
+    }));
+    if (hasCode(error, 'permission-denied')) await requireRights(client, [...others, ...reads]);
+    throw error;
+  }
 }
 
 /** The cluster checks the rights for both branches of a transaction, but runs only the empty one. */

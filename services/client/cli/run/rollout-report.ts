@@ -2,7 +2,7 @@
 import { quoteText } from '#core/text/safe-text.js';
 import type { RelevoClient } from '#library/index.js';
 import { followSettings } from '#library/settings/follow.js';
-import { readSnapshot, toSources, type Snapshot } from '#library/settings/layers.js';
+import { toSources, type Snapshot } from '#library/settings/layers.js';
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';
 import { LEASE_MS } from '../../run/member.js';
 import {
@@ -15,6 +15,7 @@ import { failureOf, type Records } from '../../run/records.js';
 import { ExitCode } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { formatCommand } from '../undo/undo-command.js';
+import { readPermitted } from './rights.js';
 import type { RolloutKeys } from './rollout-keys.js';
 import { describeStore } from './versions.js';
 
@@ -27,9 +28,9 @@ export interface ReportOptions {
 
 const STEPS: Readonly<Record<MemberProgress['step'], string>> = {
   unseen: 'has not seen the newest settings',
-  waiting: 'waits for its turn',
+  waiting: 'runs older settings',
   turn: 'has the turn',
-  trial: 'tries the newest settings',
+  trial: 'has not proved the newest settings',
   done: 'runs the newest settings',
 };
 
@@ -40,7 +41,7 @@ export async function reportRollout(
 ): Promise<ExitCode> {
   const client = await invocation.client();
   const read = (): Promise<Snapshot> =>
-    readSnapshot(client, [keys.source], invocation.callOptions());
+    readPermitted(client, [keys.source], invocation.callOptions());
   const report = new Report(invocation, client, keys, options);
   if (options.retry) await report.retry(await read());
   await report.update(await read());
@@ -120,10 +121,9 @@ class Report {
     const options = {
       ...this.#invocation.callOptions(),
       revision: records.revision,
-      keysOnly: true,
     };
     const store = describeStore(
-      await readSnapshot(this.#client, toSources([...prefixes]), options),
+      await readPermitted(this.#client, toSources([...prefixes]), options),
     );
     if (this.isFinal) return;
 
@@ -153,6 +153,10 @@ class Report {
     const lines: string[] = [];
     if (failed !== null) {
       lines.push(`the rollout has stopped, because ${quoteText(failed.name)} ${failed.failure}`);
+      if (!failed.wasHealthy)
+        lines.push(
+          'It was not healthy before the change either. If the cause is its own, repair it or stop it, and then try again.',
+        );
       lines.push(...this.#adviseAfter(failed.lastGood, Object.keys(failed.tags)));
     } else if (isDone) {
       lines.push(

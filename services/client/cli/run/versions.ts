@@ -30,7 +30,7 @@ export interface VariableOptions extends Naming {
 const hash = (data: unknown): string =>
   createHash('sha256').update(JSON.stringify(data)).digest('hex');
 
-/** It needs no values. */
+/** It uses no values. But a read without them would lack the leases too. */
 export function describeStore({ parts }: Pick<Snapshot, 'parts'>): Store {
   let writtenAt = 0;
   const tags = parts.map(({ source, pairs }) => {

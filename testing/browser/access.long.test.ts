@@ -308,6 +308,7 @@ async function seesOnlyWhatIsKnown(watched: WatchedPage): Promise<void> {
     'committed',
     'writes',
     'reads',
+    'failures',
     'lag',
     'queue',
     'term',

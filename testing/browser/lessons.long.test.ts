@@ -498,6 +498,8 @@ needsChromium('the dashboard', () => {
       const watched = await open(link);
       await watched.page.getByText('Safety is violated').first().waitFor();
       await watched.page.getByText(/Your rule fails here/).waitFor();
+      await watched.press('leave the lesson');
+      expect(await watched.page.locator('.rule-notice code').innerText()).toBe('exercise');
       await watched.end();
     });
   });

@@ -1,4 +1,5 @@
 /** Builds the playground's frames. It remembers what the page has received, so that a frame has only what is new. */
+import { isRecording } from '#simulator/exercises/recording.js';
 import type { Moment, Playground } from '#simulator/playground/index.js';
 import type { FrameMessage, NodeValues } from './messages.js';
 
@@ -40,7 +41,10 @@ export class FrameBuilder {
     this.#sentCallsFingerprint = fingerprint;
 
     const values = withValues ? readValues(cluster) : {};
-    const { rulesOff = [] } = cluster.start;
+    // The rule of an exercise is a long recording of its decisions, and has no name.
+    const rulesOff = (cluster.start.rulesOff ?? []).map((rule) =>
+      isRecording(rule) ? 'exercise' : rule,
+    );
     return [{ type: 'frame', status: cluster.status(), moment, rulesOff, values, lines, calls }];
   }
 }

@@ -36,7 +36,7 @@ const LINES: Readonly<Record<string, string>> = {
   'undo --prefix app/': 'undo --prefix app/ --rev REVISION --yes',
   'POST ?add': 'POST kv/app/a?add=1',
   'lock report': 'lock report -- true',
-  'register web/1': 'register web/1 x -- true',
+  'register web/1': 'register web/1 x -- sleep 600',
   'run app/ --rollout turns/': 'run app/ --rollout turns/ --check CHECK -- true',
   'rollout turns/': 'rollout turns/',
   'rollout turns/ --retry': 'rollout turns/ --retry',
@@ -87,18 +87,31 @@ test('each row of the table is sufficient and necessary', async () => {
     }
   }
 
+  /** Its job includes bringing a deleted key back. If it cannot, it names the missing right. */
+  async function attemptRegister(words: string[], name: string): Promise<string> {
+    const running = spawnRelevo(words, place(name));
+    afterTest(() => running.child.kill());
+    let [notes, deletions] = ['', 0];
+    running.child.stderr?.on('data', (data: Buffer) => (notes += data.toString()));
+    await until('the key has come back, or a right is missing', async () => {
+      deletions += (await root.delete('web/1')).deleted;
+      return deletions > 1 || notes.includes('role permit');
+    });
+    running.child.kill();
+    return (await running).err.includes('role permit') ? 'denied' : 'works';
+  }
+
   async function attempt(job: string, name: string): Promise<string> {
     await prepare(job);
     const line = String(LINES[job]).replace('REVISION', `${revision}`).replace('CHECK', check);
     const words = line.split(' ').map((word) => word.replace('DIRECTORY', directory));
+    if (job.startsWith('register')) return attemptRegister(words, name);
     if (/^[A-Z]/.test(line)) {
       const http = httpClient(fixture.endpoint, basic({ name, password: 'secret' }));
       const { status, text } = await http(line);
       return status < 300 ? 'works' : status === 403 ? 'denied' : text;
     }
     const { status, err } = await (words.includes('--') ? spawnRelevo : relevo)(words, place(name));
-    // Without the right to read, `register` cannot bring a deleted key back, and says so.
-    if (err.includes('role permit')) return 'denied';
     // The same wrong value fails again.
     const hasRetried = job.endsWith('--retry') && err.includes('try the same settings again');
     return status === 0 || hasRetried

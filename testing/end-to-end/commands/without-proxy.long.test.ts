@@ -78,7 +78,7 @@ test('a frozen proxy is reported in plain words, with the nodes if they are know
     relevo(['cluster', '--timeout', '1s'], { environment: alone }),
   ]);
   cluster.resume('proxy');
-  expect(table).toMatchObject({ status: 3, out: expect.stringMatching(/^ada\tleader/) as string });
+  expect(table).toMatchObject({ status: 3, out: expect.stringMatching(/^ada\tleader/m) as string });
   expect(table.err).toContain(`${endpoint} does not answer\n`);
   expect(nothing).toEqual({ status: 3, out: '', err: `relevo: ${endpoint} does not answer\n` });
 });

@@ -321,7 +321,7 @@ describe('docs/over-etcd.md', () => {
     test('shows the state', async () => {
       await carryOut(commandsOf('Install it on a host').slice(-1));
       const [cluster = '', ready = '', metrics = ''] = commandsOf('See the state');
-      const rows = (await run(cluster)).trim().split('\n');
+      const [, ...rows] = (await run(cluster)).trim().split('\n');
       expect(rows.map((row) => row.split('\t')[0])).toEqual(['m0', 'm1', 'm2']);
       expect(rows[0]).toContain(`etcd-${ETCD_VERSION}`);
       await run(ready);

@@ -396,6 +396,14 @@ needsChromium('the dashboard', () => {
       await watched.press('link');
       expect(questions).toEqual([expect.stringContaining('all keys and values')]);
       expect(page.url()).not.toContain('#s=');
+
+      // A page that opens the link has the real data too.
+      page.once('dialog', (dialog) => void dialog.accept());
+      await watched.press('link');
+      await page.getByText(/link copied/).waitFor();
+      await page.reload();
+      await watched.leader();
+      await expectChoice();
       await watched.end();
     });
 

@@ -86,7 +86,8 @@ export type FromWorker =
   | FrameMessage
   /** The frames that lead up to the moment in a link, or to a step of a lesson. */
   | { readonly type: 'past'; readonly frames: readonly FrameMessage[] }
-  | { readonly type: 'restarted' }
+  /** `isCopy` says whether the run begins with the files of a real cluster. */
+  | { readonly type: 'restarted'; readonly isCopy: boolean }
   /** The simulation was rewound to this time, so the dashboard must discard all later frames. */
   | { readonly type: 'forked'; readonly atMs: number }
   | { readonly type: 'lesson'; readonly steps: readonly LessonStep[] }

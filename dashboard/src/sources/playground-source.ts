@@ -40,7 +40,8 @@ export type PlaygroundOrigin =
 
 export class PlaygroundSource implements Playable {
   readonly kind = 'playground';
-  readonly hasRealData: boolean;
+  /** A link may contain a real cluster too. Only the worker reads it, so it counts as real until the run begins. */
+  hasRealData: boolean;
   readonly readOnlyReason = null;
   readonly store: KeyStore = {
     range: (query) => this.#request({ type: 'range', node: MOST_UP_TO_DATE_NODE, query }),
@@ -59,7 +60,7 @@ export class PlaygroundSource implements Playable {
 
   /** `origin` is the settings of a new cluster, a shared link whose recorded actions are replayed, or a lesson. */
   constructor(origin: PlaygroundOrigin, events: SourceEvents) {
-    this.hasRealData = 'start' in origin && origin.start.files !== undefined;
+    this.hasRealData = 'link' in origin || ('start' in origin && origin.start.files !== undefined);
     this.#worker.onmessage = ({ data }: MessageEvent<FromWorker>) => {
       if (data.type === 'frame') this.#post({ type: 'frame-received' });
       if (this.#held === null) this.#receive(data, events);
@@ -151,6 +152,7 @@ export class PlaygroundSource implements Playable {
         });
         return;
       case 'restarted':
+        this.hasRealData = message.isCopy;
         events.restarted();
         return;
       case 'forked':

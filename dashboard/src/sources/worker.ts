@@ -206,7 +206,7 @@ function startLesson(script: Script, eventsMs: readonly number[]): Lesson {
 function restart(cluster: Playground): void {
   mode = { kind: 'free-play', cluster };
   frameBuilder.restart();
-  post({ type: 'restarted' });
+  post({ type: 'restarted', isCopy: cluster.start.files !== undefined });
   postFrame();
 }
 

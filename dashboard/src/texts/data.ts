@@ -9,6 +9,12 @@ export const DATA_TEXTS = {
   'revision {revision}': ['revisión {revision}', 'révision {revision}'],
   '{keys} deleted': ['borrado: {keys}', 'supprimé : {keys}'],
   'Delete {keys}?': ['¿Borrar {keys}?', 'Supprimer {keys} ?'],
+  'Overwrite this key?': ['¿Sobrescribir esta clave?', 'Écraser cette clé ?'],
+  'A running program holds this key. After your write, the key stays when the program ends, and may block a lock forever.':
+    [
+      'Un programa en ejecución tiene esta clave. Tras la escritura, la clave permanece cuando el programa termina, y puede impedir un bloqueo para siempre.',
+      'Un programme en cours détient cette clé. Après l’écriture, la clé reste quand le programme se termine, et peut bloquer un verrou pour toujours.',
+    ],
   'delete {keys}': ['borrar {keys}', 'supprimer {keys}'],
   cancel: ['cancelar', 'annuler'],
   saved: ['guardado', 'enregistré'],

@@ -24,7 +24,7 @@ import {
 import { TRAFFIC_PREFIX, trafficCounts } from '../../state/traffic.js';
 import { keptForViewer } from '../../state/viewer.js';
 import { t, translate } from '../../texts/translations.js';
-import { DeleteTypedKey, findDoubt, type Doubt } from '../data/deletion.js';
+import { DeleteTypedKey, findDoubt, SetTypedKey, type Doubt } from '../data/deletion.js';
 import { tellAnswer, type Sentence } from './sentences.js';
 
 type Request = CallStatus['action'];
@@ -62,12 +62,12 @@ export function KeyForm({ member }: { member: MemberStatus | undefined }) {
     setAnswer(result.ok && result.servedBy === undefined ? null : tellAnswer(action, result));
   };
   const [question, setQuestion] = useState<{ doubt: Doubt; action: Request } | null>(null);
-  // No later write may overtake a deletion that waits for its check.
+  // No later write may overtake one that waits for its check.
   const [isChecking, setIsChecking] = useState(false);
   const isDisabled = key === '' || isChecking;
   const etcd = writer.value;
   const sendOrAsk = async (action: Request): Promise<void> => {
-    if (action.type !== 'delete' || etcd === null || isDisconnected.value) return send(action);
+    if (action.type === 'get' || etcd === null || isDisconnected.value) return send(action);
     setAnswer(waiting());
     setIsChecking(true);
     const doubt = await findDoubt(etcd, fromText(action.key));
@@ -77,13 +77,18 @@ export function KeyForm({ member }: { member: MemberStatus | undefined }) {
     setAnswer(null);
     setQuestion({ doubt, action });
   };
+  const close = (): void => setQuestion(null);
+  const confirm = (): void => {
+    close();
+    if (question !== null) void send(question.action);
+  };
   return (
     <form
       class="key-form"
       onSubmit={(event) => {
         event.preventDefault();
         typedPairs.add(`${key}=${value}`);
-        void send({ type: 'set', key, value, via, once });
+        void sendOrAsk({ type: 'set', key, value, via, once });
       }}
     >
       <label>
@@ -126,16 +131,11 @@ export function KeyForm({ member }: { member: MemberStatus | undefined }) {
         </label>
       )}
       <output class={shown?.tone}>{shown?.text}</output>
-      {question && etcd && (
-        <DeleteTypedKey
-          etcd={etcd}
-          doubt={question.doubt}
-          onDelete={() => {
-            setQuestion(null);
-            void send(question.action);
-          }}
-          onClose={() => setQuestion(null)}
-        />
+      {question?.action.type === 'set' && (
+        <SetTypedKey doubt={question.doubt} onSet={confirm} onClose={close} />
+      )}
+      {question?.action.type === 'delete' && etcd && (
+        <DeleteTypedKey etcd={etcd} doubt={question.doubt} onDelete={confirm} onClose={close} />
       )}
     </form>
   );

@@ -61,14 +61,14 @@ export function DeleteKey({
   );
 }
 
-/** Why the deletion of a typed key needs a question. `pair` is null if the key could not be read. */
+/** Why a write of a typed key needs a question. `pair` is null if the key could not be read. */
 export interface Doubt {
   readonly name: Bytes;
   readonly pair: Pair | null;
   readonly error: unknown;
 }
 
-/** Returns null unless a program may hold the key. Most keys are not even read, so their deletion does not wait. */
+/** Returns null unless a program may hold the key. Most keys are not even read, so their write does not wait. */
 export async function findDoubt(etcd: Etcd, name: Bytes): Promise<Doubt | null> {
   if (!endsWithLeaseId(name)) return null;
   try {
@@ -96,6 +96,41 @@ export function DeleteTypedKey({
         <DeletionWarning etcd={etcd} pair={pair} />
       )}
     </Confirmation>
+  );
+}
+
+/** The form's plain put takes the key from its lease. So it asks, as a deletion does. */
+export function SetTypedKey({
+  doubt: { name, pair, error },
+  onSet,
+  onClose,
+}: {
+  doubt: Doubt;
+  onSet: () => void;
+  onClose: () => void;
+}) {
+  return (
+    <Dialog title={t('Overwrite this key?')} onClose={onClose}>
+      <p class="key-name">
+        <bdi>{formatShortKey(name)}</bdi>
+      </p>
+      <ErrorNotice error={error} />
+      <p class="notice warning" role="alert">
+        {t(
+          pair === null
+            ? 'This key could not be checked for a lock. A program that holds it loses it.'
+            : 'A running program holds this key. After your write, the key stays when the program ends, and may block a lock forever.',
+        )}
+      </p>
+      <p class="buttons">
+        <button type="button" onClick={onClose}>
+          {t('cancel')}
+        </button>
+        <button type="button" class="danger" onClick={onSet}>
+          {t('save my value anyway')}
+        </button>
+      </p>
+    </Dialog>
   );
 }
 

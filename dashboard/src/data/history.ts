@@ -51,3 +51,21 @@ export async function readHistory(
   }
   return { versions, end: 'absent' };
 }
+
+/** Returns the revision at which the key got the lease of `pair`. It bisects, because a busy key has many versions. */
+export async function findLeaseStart(store: KeyStore, pair: Pair): Promise<number> {
+  let [first, last] = [pair.createRevision, pair.modRevision];
+  while (first < last) {
+    const revision = Math.floor((first + last) / 2);
+    const found = await store.range({
+      ...singleKey(pair.key),
+      limit: 1,
+      revision,
+      withLease: true,
+    });
+    const earlier = found?.pairs[0];
+    if (earlier?.lease === pair.lease) last = earlier.modRevision;
+    else first = revision + 1;
+  }
+  return last;
+}

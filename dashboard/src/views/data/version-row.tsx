@@ -4,7 +4,7 @@ import { deadlineOf, isDeadline } from '#core/api/reserved.js';
 import type { Bytes } from '../../data/bytes.js';
 import { hasExpired } from '../../data/changes.js';
 import type { Etcd, Lifetime, Stamp } from '../../data/etcd.js';
-import type { Version } from '../../data/history.js';
+import { findLeaseStart, type Version } from '../../data/history.js';
 import { NO_LEASE, readValue, singleKey, type Pair } from '../../data/key-store.js';
 import { mayWrite, writeCount, writer } from '../../state/data.js';
 import { showToast } from '../../state/store.js';
@@ -13,7 +13,7 @@ import { language, t } from '../../texts/translations.js';
 import { ValueChange, type ValueReader } from './difference.js';
 import { LifetimeField, proposeLifetime, toLifetime } from './lifetime.js';
 import { ErrorNotice } from './login.js';
-import { TimeAndUser } from './stamps.js';
+import { readStamps, TimeAndUser } from './stamps.js';
 
 export interface Row {
   readonly version: Version;
@@ -29,8 +29,6 @@ interface ChangeProps {
 
 interface Props extends ChangeProps {
   readonly name: Bytes;
-  /** When the version got its time to live. A later change of the value keeps the deadline. */
-  readonly lifetimeSetAt: Date | undefined;
   /** The key with its value as the top of the list shows it, or null if it is deleted. */
   readonly newest: Pair | null;
   readonly isSelected: boolean;
@@ -102,8 +100,15 @@ function describeLifetime(lease: string): string {
   return t('Time to live set, until {date}.', { date });
 }
 
+/** When the key got its time to live. A later change of the value keeps the deadline. */
+async function readLifetimeStart(etcd: Etcd, pair: Pair): Promise<Date | undefined> {
+  const revision = await findLeaseStart(etcd, pair);
+  const [stamp] = await readStamps([{ revision, keys: [pair.key] }]);
+  return stamp?.time;
+}
+
 /** An existing key keeps its lifetime. A deleted one that had a time to live needs a new one, so this asks for it. */
-function Restore({ etcd, name, row, newest, lifetimeSetAt, onChoose }: Props & { etcd: Etcd }) {
+function Restore({ etcd, name, row, newest, onChoose }: Props & { etcd: Etcd }) {
   const { version } = row;
   const [error, setError] = useState<unknown>(null);
   const [isSaving, setIsSaving] = useState(false);
@@ -135,8 +140,10 @@ function Restore({ etcd, name, row, newest, lifetimeSetAt, onChoose }: Props & {
   const isChoosing = choice !== null && lostLease !== 0n;
   const lifetime = isChoosing ? toLifetime(choice, null) : 'keep';
   const press = (): void => {
-    if (lostLease !== 0n && !isChoosing)
-      setChoice(proposeLifetime(deadlineOf(lostLease), lifetimeSetAt));
+    if (lostLease !== 0n && !isChoosing && version.pair !== null)
+      void readLifetimeStart(etcd, version.pair)
+        .catch(() => undefined)
+        .then((setAt) => setChoice(proposeLifetime(deadlineOf(lostLease), setAt)));
     else if (lifetime !== null) void restore(lifetime);
   };
   const firstLabel = isChoosing ? 'restore with this time' : 'restore';

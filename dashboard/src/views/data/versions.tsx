@@ -74,10 +74,6 @@ export function Versions({ store, name, current, chosen, onChoose }: Props) {
                   name={name}
                   before={rows[index + 1]}
                   newest={newest}
-                  lifetimeSetAt={
-                    rows.findLast(({ version }) => version.pair?.lease === row.version.pair?.lease)
-                      ?.stamp?.time
-                  }
                   isSelected={row.version.modRevision === selectedRevision}
                   onChoose={onChoose}
                 />

@@ -38,6 +38,11 @@ needsChromium('the dashboard', () => {
       expect(await row.getByRole('button').allTextContents()).toEqual(['token']);
       await watched.press('token');
       await shows(valueOf(watched), 'secret');
+
+      // The form refuses by itself, because the proxy would hold the write.
+      await watched.page.getByText('Nothing is written').waitFor();
+      for (const name of ['Cluster', 'set']) await watched.press(name);
+      await shows(watched.page.locator('.key-form output'), /^The cluster is read-only\.$/);
       await watched.end(/503/);
     });
 

@@ -29,6 +29,9 @@ needsChromium('the dashboard', () => {
     await watched.press('delete');
     await shows(dialog, 'A program holds this lock');
     await watched.press('cancel');
+    await watched.press('edit');
+    await shows(page.locator('.editor .notice'), 'A running program holds this key');
+    await watched.press('cancel');
 
     await openKey(watched, 'hosts');
     await watched.press('edit');
@@ -63,6 +66,9 @@ needsChromium('the dashboard', () => {
     await deleteTyped('job/a1');
     await shows(dialog, 'A program holds this lock');
     await watched.press('cancel');
+    await watched.press('set');
+    await shows(dialog, 'may block a lock forever');
+    await watched.press('cancel');
     await page.route('**/kv/range', (route) => route.abort());
     await deleteTyped('job/a1');
     await shows(dialog, 'could not be checked for a lock');
@@ -73,7 +79,9 @@ needsChromium('the dashboard', () => {
     await deleteTyped('job/a1');
     await watched.press('delete 1 key');
     await shows(outcome, 'Deleted job/a1');
-    await other.put('job/a2', 'no lease');
+    await page.locator('#key').fill('job/a2');
+    await watched.press('set');
+    await shows(outcome, 'Saved job/a2');
     await deleteTyped('job/a2');
     await shows(outcome, 'Deleted job/a2');
     await watched.end(/net::ERR_FAILED/);
@@ -86,7 +94,13 @@ needsChromium('the dashboard', () => {
     await other.put('life/leased', 'x', ID);
     await other.call('lease/revoke', { ID });
     for (const options of [{}, { ttl: 1 }]) await relevo.put('life/brief', 'same', options);
+    await relevo.put('busy', 'forever');
+    await relevo.put('busy', 'first', { ttl: 600 });
     await until('it has expired', async () => (await other.get('life/brief')) === undefined);
+    // A second later, more changes than a page of the history keep the deadline.
+    for (let count = 0; count < 12; count += 1)
+      await other.call('kv/put', { key: btoa('busy'), ignore_lease: true });
+    await relevo.delete('busy');
     const watched = await openData(site);
     const { page } = watched;
     const history = page.locator('.history');
@@ -105,6 +119,10 @@ needsChromium('the dashboard', () => {
     const lease = { ID: (await other.get('life/brief'))?.lease };
     const { TTL } = await other.call<{ TTL: string }>('lease/timetolive', lease);
     expect(Math.ceil(Number(TTL) / 300)).toBe(3);
+
+    await openKey(watched, 'busy');
+    await watched.press('restore');
+    expect(await page.getByLabel('seconds').inputValue()).toBe('600');
 
     await openKey(watched, 'life/leased');
     await shows(history, /its lease ended.*Only its program can bring this key back/);
@@ -130,6 +148,10 @@ needsChromium('the dashboard', () => {
     await page.getByText('The nodes agree on these keys.').waitFor();
     await watched.press('find the next difference');
     await page.getByText('No further difference').waitFor();
+    await watched.press('first page');
+    await shows(page.locator('.replicas'), 'many/100');
+    await watched.press('next page');
+    await shows(page.locator('.replicas'), 'many/200');
     await page.route(`**/api/keys?*node=${site.cluster.node('bob').id}`, async (route) => {
       const json = (await (await route.fetch()).json()) as { pairs: { modRevision: number }[] };
       Object.assign(json.pairs[80] ?? {}, { modRevision: 1 });

@@ -190,6 +190,7 @@ needsChromium('the dashboard', () => {
     await watched.press('set');
     await watched.press('Details');
     await shows(page.locator('.narration'), 'cannot write. Check the disks.');
+    await page.getByText(/^Removing them restarts \w+, \w+\.$/).waitFor();
     await watched.press('remove all faults');
     await page.getByText('faults are active').waitFor({ state: 'detached' });
     await watched.end(/net::ERR_/);

@@ -214,8 +214,16 @@ needsChromium('the dashboard', () => {
     await page.getByRole('heading', { name: 'Relevo live' }).waitFor();
     for (const name of ['Data', 'Changes']) await watched.press(name);
     const reloadQuestions = answerQuestions(page, 'accept');
-    await page.route('**/api/about', (route) => route.abort(), { times: 1 });
+    const held: Route[] = [];
+    await page.route('**/api/about', (route) => held.push(route), { times: 1 });
     await page.reload();
+    await shows(page.locator('main'), 'loading …');
+    for (const view of ['Metrics', 'Cluster', 'Data']) {
+      await watched.press(view);
+      await shows(page.locator('main'), /^loading …$/);
+    }
+    await until('the first call is on its way', () => held.length > 0);
+    await held[0]?.abort();
     await page.locator('.changes').waitFor();
     expect(reloadQuestions).toHaveLength(1);
     await watched.end(/net::ERR_FAILED/);

@@ -3,7 +3,7 @@
  * that the dashboard has received, so it needs no Prometheus, and also works for the playground and recordings.
  */
 import { useMemo, useState } from 'preact/hooks';
-import { cursor, frames, isOverEtcd, isUnmeasured } from '../../state/store.js';
+import { cursor, frames, isOverEtcd, isUnmeasured, sourceError } from '../../state/store.js';
 import { counted, formatNumber, t } from '../../texts/translations.js';
 import { formatTime } from '../formats.js';
 import { Chart } from './chart.js';
@@ -22,6 +22,8 @@ export function Metrics() {
     );
     return computeSeries(shown);
   }, [toPeriod(endMs), isUnmeasured.value]);
+  if (frames.value.length === 0)
+    return sourceError.value === null && <p class="empty">{t('loading …')}</p>;
   const available = series.filter(({ name }) => !(isOverEtcd.value && NOT_IN_ETCD.has(name)));
   return (
     <div class="metrics">

@@ -24,6 +24,7 @@ import { CONSUL, isOnlyEtcd, isOurs, needsEtcd, prepareSystem } from './systems.
 
 interface Options {
   readonly rows: string;
+  readonly list?: true;
   readonly share?: true;
   readonly details?: true;
   readonly rounds: number;
@@ -51,8 +52,6 @@ Systems:
 Settings follow a commit after commas: HEAD,LOG_LEVEL=debug
 In a failover, etcd also runs as etcd:30/150 and as etcd:10/50.
 
-${wrapAnsi(`Rows: ${ROWS.map(({ name }) => name).join(', ')}`, HELP_COLUMNS)}
-
 --rows 'watch-*,status' chooses rows, and --rows features those from put1 to
 new-get. The rows library-* use the commit's library, or npm's etcd3. The rows
 command-* need etcdctl beside etcd. docs/performance.md explains the method.`;
@@ -66,6 +65,7 @@ const command: Command = new Command('npm run bench --')
   )
   .argument('[systems...]', 'the systems to compare', ['.', 'etcd', 'grpc-proxy'])
   .option('--rows <names>', 'what to measure', DEFAULT_ROWS)
+  .option('--list', 'only print the names of all rows')
   .option('--share', 'light rows share their clusters: quicker, but without cold rates')
   .option('--details', 'adds latency, processor time and memory')
   .option('--rounds <count>', 'the number of turns of each system', parsePositive, 7)
@@ -88,6 +88,10 @@ await command.parseAsync().catch((error: unknown) => {
 });
 
 async function compare(names: readonly string[], options: Options): Promise<void> {
+  if (options.list) {
+    console.log(wrapAnsi(ROWS.map(({ name }) => name).join(', '), HELP_COLUMNS));
+    return;
+  }
   const { delay, etcd } = options;
   const rows = chooseRows(options.rows);
   const missing = delay === undefined ? [] : missingFor(new Set(['network', 'delay']), null);

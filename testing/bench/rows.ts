@@ -13,7 +13,7 @@ export function chooseRows(list: string): Row[] {
     const found = ROWS.filter(({ name }) =>
       pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern,
     );
-    if (found.length === 0) throw new Error(`there is no row ${pattern}; --help lists the rows`);
+    if (found.length === 0) throw new Error(`there is no row ${pattern}; --list prints the rows`);
     return found;
   });
   return [...new Set(chosen)];

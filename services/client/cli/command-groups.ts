@@ -74,7 +74,7 @@ export const GROUPS: readonly CommandGroup[] = [
     ],
   },
   {
-    title: `Only at the prompt of "${COMMAND_NAMES.start}", which runs a cluster on this machine`,
+    title: `Only at the prompt of "${COMMAND_NAMES.start}"`,
     isForPrompt: true,
     rows: [
       ['kill', 'leader', 'end a process at once, like a crash'],

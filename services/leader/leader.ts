@@ -306,7 +306,12 @@ export class Leader implements LeaderForReads {
     const { command, address } = proposal;
     try {
       if (command.kind === 'login') {
-        this.#parts.passwords.answerLogin(proposal, command, result);
+        this.#parts.passwords.answerLogin(
+          proposal,
+          command,
+          result,
+          this.#dependencies.applier.store.auth,
+        );
         return;
       }
 

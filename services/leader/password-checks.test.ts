@@ -244,10 +244,7 @@ test.each<[string, Partial<AuthChange>[], string]>([
   for (const each of changes) change(node.store, each);
   node.finish(verifierOf('ada'));
   node.commit();
-  if (code !== '') {
-    node.parts.passwords.tick(node.store.auth, node.now);
-    node.finish(null);
-  }
+  if (code !== '') node.finish(null);
   expect(node.codes).toEqual([code]);
   expect(node.store.auth.logins.all()).toHaveLength(code === '' ? 1 : 0);
 });
@@ -259,8 +256,7 @@ test('a login succeeds if its password is set again to itself before the commit'
   node.finish(verifierOf('ada'));
   node.commit();
   expect(node.codes).toEqual([]);
-  expect(node.parts.passwords.deadline).toBeLessThanOrEqual(node.now);
-  node.parts.passwords.tick(node.store.auth, node.now);
+  node.handler.passwordJobs.checkInvariants(true);
   expect(node.jobs).toMatchObject([{ verifier: verifierOf('again') }]);
   node.finish(verifierOf('again'));
   node.commit();

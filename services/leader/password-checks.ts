@@ -56,6 +56,8 @@ export class PasswordChecks {
   readonly #checked = new WeakMap<LogIn, { token: string; request: PasswordRequest }>();
   /** The finished hashes. The key is the object of the request, so a copy of it finds no hash. */
   readonly #verifiers = new WeakMap<Request, string>();
+  /** The last time that this class has seen. An entry is applied without a time. */
+  #scheduledAt = 0;
   #timeoutCheckAt = Infinity;
   #deadline = Infinity;
 
@@ -152,12 +154,11 @@ export class PasswordChecks {
   }
 
   /** Answers a login whose entry is applied, with the token or a refusal. */
-  answerLogin(proposal: Proposal, login: LogIn, result: Applied): void {
+  answerLogin(proposal: Proposal, login: LogIn, result: Applied, auth: Auth): void {
     const checked = this.#checked.get(login);
     if (result.kind === 'refused' && result.code === 'login-failed' && checked !== undefined) {
-      // The password was right, but was set anew before this entry, perhaps to itself. The next tick checks it again.
-      this.#add(checked.request);
-      this.#deadline = this.#timeoutCheckAt = 0;
+      // The password was right, but was set anew before this entry, perhaps to itself. So it is checked again.
+      if (this.#add(checked.request)) this.#schedule(auth, this.#scheduledAt);
     } else if (result.kind === 'refused')
       this.#refuseLogin(proposal, login.user, proposal.address, result);
     if (result.kind !== 'logged-in') return;
@@ -222,6 +223,7 @@ export class PasswordChecks {
 
   /** Starts the jobs that may run now, and sets the deadline for the requests that still wait. */
   #schedule(auth: Auth, now: number): void {
+    this.#scheduledAt = now;
     this.#dependencies.passwordJobs.start(auth, now);
 
     const { size, resumeAt } = this.#queue;

@@ -27,6 +27,8 @@ export class Life {
   #starts = 0;
   /** Whether the last program has crashed when it was about to be restarted. */
   #wasDraining = false;
+  /** Whether its key has gone although it served, as before a restart. */
+  #hasLeftHealthy = false;
   #firstPassAt = Infinity;
   #failedChecks = 0;
   /** For how long the host was paused during this trial, and how much of that certainly proves nothing. */
@@ -77,7 +79,7 @@ export class Life {
   }
 
   onExit({ settings, isEnding }: Program): void {
-    this.#wasDraining = this.isServing && this.#withdrawnAt < Infinity && !isEnding;
+    this.#wasDraining = this.#hasLeftHealthy && this.#withdrawnAt < Infinity && !isEnding;
     if (!isEnding) this.#crashed.add(settings.fingerprint);
   }
 
@@ -126,6 +128,7 @@ export class Life {
       'runs a program twice without --restart',
     );
     if (this.#wasDraining) this.#onChange();
+    this.#hasLeftHealthy = false;
     this.require(this.verdict !== 'good', 'starts again after a crash after the trial');
     this.#crashed.delete(fingerprint);
     this.#mayRunNewest ||= fingerprint === this.#newest.fingerprint;
@@ -139,6 +142,7 @@ export class Life {
     const isBehind = program?.settings.fingerprint !== this.#newest.fingerprint;
     this.require(hasCause || isBehind, 'loses its key before three checks have failed');
     this.#withdrawnAt = this.#world.now;
+    this.#hasLeftHealthy = this.isServing && Boolean(program);
   }
 
   #onGood({ fingerprint }: Settings): void {

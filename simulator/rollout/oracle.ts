@@ -179,8 +179,11 @@ export class Oracle implements Observer {
       );
       return;
     }
+    // An unhealthy member may give its turn back, and then skip the queue.
+    const hasTurn = isOurs(store) && this.#isListed(host);
+    if (!hasTurn && !life.isServing && this.#proved.has(to.fingerprint)) return;
     if (now >= misleadsUntil) {
-      life.require(isOurs(store) && this.#isListed(host), 'restarts in a turn that has ended');
+      life.require(hasTurn, 'restarts in a turn that has ended');
       life.require(this.#turns.size === 0, 'restarts during the turn of another member');
       life.require(this.#stoppedBy === null, 'takes a turn after a failure');
       life.require(

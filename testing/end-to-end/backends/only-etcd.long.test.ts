@@ -248,7 +248,8 @@ describe('only in front of etcd', () => {
     test('the death of the leader is invisible, also with two proxies', async () => {
       const { connect, relevo, endpoint, etcd } = await overEtcd({});
       expect(await relevo('transfer', 'm1')).toMatchObject({ status: 0, err: '' });
-      expect((await relevo('leader')).out).toContain('m1');
+      // etcd answers before the proxy has asked the members who leads now.
+      await until('m1 leads', async () => (await relevo('leader')).out.includes('m1'));
       const client = await connect({}, `${endpoint},${(await proxyBefore(etcd)).endpoint}`);
       let count = 0;
       const write = async (): Promise<void> => {

@@ -493,7 +493,7 @@ describe('the package', () => {
   }
 
   test('the help has the command start', () => {
-    expect(run(RELEVO, '--help')).toContain('"relevo start", which runs a cluster');
+    expect(run(RELEVO, '--help')).toContain('at the prompt of "relevo start"');
     expect(run(RELEVO, 'help', 'start')).toMatch(/^Usage: relevo start \[options\][^]*--nodes/);
     expect(() => run(RELEVO, '-o', 'json', 'start')).toThrow('before all options');
   });

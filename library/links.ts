@@ -1,5 +1,6 @@
 /** The connections of a session, by their ids. It carries out its ports with a `Transport`. */
 import type { Request } from '#core/envelope/frames.js';
+import { withRenewalLinks } from './renewal-transport.js';
 import type { LinkEvent, LinkPorts } from './session/session-types.js';
 import type { Link, Transport } from './transport.js';
 
@@ -9,7 +10,7 @@ export class Links implements LinkPorts {
   readonly #links = new Map<number, Link>();
 
   constructor(transport: Transport, report: (id: number, event: LinkEvent) => void) {
-    this.#transport = transport;
+    this.#transport = withRenewalLinks(transport);
     this.#report = report;
   }
 

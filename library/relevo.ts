@@ -48,7 +48,6 @@ import {
   CONNECT_SIGNATURES,
   KEYS_SIGNATURES,
 } from './signatures.js';
-import { withRenewalLinks } from './renewal-transport.js';
 import { networkTransport, onlyLoopback, rejectingTransport, type Transport } from './transport.js';
 import type {
   CallOptions,
@@ -595,7 +594,7 @@ function prepareNetwork(endpoints: unknown, options: ClientOptions) {
   const tlsOptions = scheme === 'https' ? { tls: options.tls ?? {} } : options;
   const identity = chooseIdentity(addresses, tlsOptions);
   const { name = 'relevo client', clusterId = '' } = options;
-  const transport = withRenewalLinks(networkTransport(name, clusterId, identity));
+  const transport = networkTransport(name, clusterId, identity);
   const mayLeaveMachine = identity !== null || options.plaintext === true;
   return { addresses, transport: mayLeaveMachine ? transport : onlyLoopback(transport) };
 }

@@ -29,7 +29,7 @@ interface FakeLink {
 }
 
 /** Returns a link on which a put (1) and a renewal (2) have waited for `ms`. */
-function waiting(ms = 800) {
+function waiting(ms = 500) {
   const links: FakeLink[] = [];
   const answered: number[] = [];
   const transport = withRenewalLinks({
@@ -68,7 +68,7 @@ test('a renewal behind a transfer goes over a second link, until the first is fr
   expect([second.sent, answered]).toEqual([[2], [2]]);
 
   link.send([requestOf(3)]);
-  jest.advanceTimersByTime(800);
+  jest.advanceTimersByTime(500);
   first.replies([okOf(1, 20_000), okOf(2)]);
   second.events.replies([okOf(3)]);
   expect([second.sent, second.isClosed]).toEqual([[2, 3], false]);
@@ -81,12 +81,12 @@ test('a renewal behind a transfer goes over a second link, until the first is fr
 test('the keep-alive of the session goes over the second link too', () => {
   const { link, openSecond } = waiting(0);
   link.send([{ ...emptyRequest(3, RequestKind.keepAlive), timeoutMs: 6_400 }]);
-  jest.advanceTimersByTime(800);
+  jest.advanceTimersByTime(500);
   expect(openSecond().sent).toEqual([2, 3]);
 });
 
 test('no second link is dialled for a renewal that is not late, or that waits for something else', () => {
-  const early = waiting(799);
+  const early = waiting(499);
   early.first.receiving?.();
   const idle = waiting(5_000);
   idle.first.replies([okOf(1, 100)]);

@@ -5,7 +5,7 @@
  *
  * So if a renewal is late while its link is busy, a copy goes over a second link to the same address, which carries
  * nothing else. Renewing twice does no harm, and the session ignores the second answer. The session sees one link.
- * The keep-alive of the session counts as a renewal. Otherwise the session would end during a very long upload.
+ * The keep-alive of the session counts as a renewal. Otherwise the session or its login would end during an upload.
  */
 import { METHODS } from '#core/api/methods.js';
 import {
@@ -18,7 +18,7 @@ import {
 import type { ClusterMark } from './addresses.js';
 
 /** A renewal is late after this time, or after this part of its timeout. The rest is for dialling on a full line. */
-const LATE_MS_MAX = 1_000;
+const LATE_MS_MAX = 500;
 const LATE_FRACTION = 1 / 8;
 /** A link is busy if it reports progress, or if this many bytes of replies arrive while a renewal waits. */
 const BUSY_BYTES = 16 * 1024;

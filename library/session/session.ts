@@ -309,6 +309,7 @@ export class ClientSession {
         break;
       case 'receiving':
         this.#health.onReceiving(now);
+        this.#writeSession.onProgress(now);
         break;
     }
   }

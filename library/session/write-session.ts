@@ -12,6 +12,8 @@ import { FIRST_SEQUENCE, NO_SEQUENCE } from './session-types.js';
 
 /** With three keep-alives in each timeout, one may be lost without harm. */
 const KEEP_ALIVES_PER_TIMEOUT = 3;
+/** Together with the wait for the second link, this is below the shortest `LOGIN_TIMEOUT`. */
+const LOGIN_USE_MS = 250;
 
 export class WriteSession {
   readonly #windowMax: number;
@@ -78,6 +80,15 @@ export class WriteSession {
 
   onWriteSent(now: number): void {
     this.#lastSentAt = now;
+  }
+
+  /**
+   * A slow transfer has advanced. The server sees the token of a write only when its last byte has arrived, and the
+   * client does not know how long an unused login lasts. So a keep-alive, which has the same token, is due at once.
+   */
+  onProgress(now: number): void {
+    const hasLogin = this.caller?.token !== undefined;
+    if (hasLogin && now >= this.#lastSentAt + LOGIN_USE_MS) this.#lastSentAt = -Infinity;
   }
 
   /** Records that the server did not open a session. No session is requested before `retryAt`. */

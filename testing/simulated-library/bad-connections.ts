@@ -1,6 +1,7 @@
 /** Spoils the connections to a healthy cluster, but no address. No call may fail. */
+import { RelevoError } from '#library/error.js';
 import type { Program } from './program.js';
-import { callFromEach, CALM_MS, expectCallsToSucceed } from './without-proxy.js';
+import { CALL_TIMEOUT_MS, callFromEach, CALM_MS, expectCallsToSucceed } from './without-proxy.js';
 import { BALANCER, type LibraryWorld } from './world.js';
 
 /** A proxy has noticed by then that it reaches no node. */
@@ -9,6 +10,7 @@ const RETURN_MS_MAX = 10_000;
 /** A value of this size takes 3 s, which is longer than the timeouts of a ping and a reply. */
 const LARGE_BYTES = 150_000;
 const SLOW_BYTES_PER_MS = 50;
+const LOCK_TTL_SECONDS = 2;
 
 export async function outliveConnections(
   world: LibraryWorld,
@@ -64,14 +66,31 @@ async function spoilProxyBehindBalancer(
   world.behindBalancer = world.proxies;
 }
 
+/** The upload outlasts the lock, the login and a short session, unless the second link renews them. */
 async function slowDownLines(world: LibraryWorld, all: readonly Program[]): Promise<void> {
-  // The simulated transport has no second link for renewals, so a short session or login would end during the upload.
-  const { sessionTimeoutMs, hasUsers } = world.plan;
-  if (hasUsers === true || sessionTimeoutMs <= LARGE_BYTES / SLOW_BYTES_PER_MS) return;
-  // One large value is enough, and keeps the seed short.
-  const programs = all.slice(0, 1);
-  for (const { host } of programs) host.line.bytesPerMs = SLOW_BYTES_PER_MS;
-  await expectCallsToSucceed(world, programs, 'a slow transfer ends', 'x'.repeat(LARGE_BYTES));
-  for (const { host } of programs) host.line.bytesPerMs = Infinity;
-  world.note('large value on a slow line');
+  // One large value is enough, and keeps the seed short. A wrong clock may lose a lock on any line.
+  const program = all.findLast(({ host }) => host.isPunctual);
+  if (program === undefined) return;
+  const { client, host } = program;
+  const name = `last-run/${host.name}`;
+  const upload = async (): Promise<void> => {
+    host.line.bytesPerMs = SLOW_BYTES_PER_MS;
+    await client.put(name, 'x'.repeat(LARGE_BYTES), { timeoutMs: CALL_TIMEOUT_MS });
+    host.line.bytesPerMs = Infinity;
+  };
+
+  let isOver = false;
+  host.spawn(0, async () => {
+    // The watch of a lock keeps its login alive, so only an upload without a lock tests the login.
+    const hasLock = world.random.chance(0.5);
+    const result = await program.call('upload', Infinity, () =>
+      hasLock ? client.lock(name, upload, { ttl: LOCK_TTL_SECONDS }) : upload(),
+    );
+    const problem = result instanceof RelevoError && program.isOpen ? result.message : null;
+    const property = hasLock ? 'a slow transfer keeps its lock' : 'a slow transfer ends';
+    program.check(property, problem === null, `${problem}`);
+    world.note(hasLock ? 'slow upload under a lock' : 'large value on a slow line');
+    isOver = true;
+  });
+  await world.advance(Infinity, () => isOver);
 }

@@ -34,6 +34,7 @@ export const EVENTS = [
   'connections forgotten',
   'bad proxy behind a balancer',
   'large value on a slow line',
+  'slow upload under a lock',
   'slow holder gives up',
   'holder leaves a fast cluster',
 ] as const;

@@ -6,7 +6,7 @@ import type { LibraryWorld } from './world.js';
 const RETURN_MS_MAX = 10_000;
 /** A proxy has told its clients about the nodes by then, and their timeouts have recovered from earlier faults. */
 export const CALM_MS = 3_000;
-const CALL_TIMEOUT_MS = 15_000;
+export const CALL_TIMEOUT_MS = 15_000;
 
 /** `startIdle` starts a program that makes no call by itself. */
 export async function outliveProxies(
@@ -30,9 +30,7 @@ export async function outliveProxies(
     if (freezes) proxy.freeze();
     else proxy.crash('is switched off');
   }
-  if (
-    await expectCallsToSucceed(world, programs, 'a program outlives its proxies', '', neededLogins)
-  )
+  if (await expectCallsToSucceed(world, programs, 'a program outlives its proxies', neededLogins))
     world.note('call succeeds without a proxy');
 
   for (const proxy of world.proxies) {
@@ -45,15 +43,14 @@ export async function outliveProxies(
 const needsLogins = ({ nodes }: LibraryWorld): boolean =>
   nodes.some(({ replica }) => replica?.store.auth.enabled === true);
 
-/** Lets each program put `value`. Returns whether any call has succeeded. */
+/** Lets each program put a key. Returns whether any call has succeeded. */
 export async function expectCallsToSucceed(
   world: LibraryWorld,
   programs: readonly Program[],
   property: string,
-  value = '',
   neededLogins = needsLogins(world),
 ): Promise<boolean> {
-  const errors = await callFromEach(world, programs, value);
+  const errors = await callFromEach(world, programs);
   for (const [program, error] of errors) {
     // A login also fails if the administrator sets the password while it is checked. A program closes at any moment.
     // And some worlds have sessions that are no longer than this test's pause; real ones last a minute.
@@ -69,11 +66,11 @@ export async function expectCallsToSucceed(
   return [...errors.values()].includes(null);
 }
 
-export async function callFromEach(world: LibraryWorld, programs: readonly Program[], value = '') {
+export async function callFromEach(world: LibraryWorld, programs: readonly Program[]) {
   const errors = new Map<Program, RelevoError | null>();
   for (const program of programs) {
     const { client, host } = program;
-    const put = () => client.put(`last-run/${host.name}`, value, { timeoutMs: CALL_TIMEOUT_MS });
+    const put = () => client.put(`last-run/${host.name}`, '', { timeoutMs: CALL_TIMEOUT_MS });
     host.spawn(0, async () => {
       const result = await program.call('put', CALL_TIMEOUT_MS, put);
       errors.set(program, result instanceof RelevoError ? result : null);

@@ -17,6 +17,20 @@ const EDITS: readonly Edit[] = [
     symptom: 'a timeout names a missing connection',
   },
   {
+    name: 'the renewal of a lock waits behind an upload',
+    file: 'library/links.ts',
+    right: 'withRenewalLinks(transport)',
+    wrong: 'transport',
+    symptom: 'a slow transfer keeps its lock',
+  },
+  {
+    name: 'a login expires during an upload',
+    file: 'library/session/session.ts',
+    right: 'this.#writeSession.onProgress(now);',
+    wrong: '',
+    symptom: 'a slow transfer ends',
+  },
+  {
     name: 'a waiter gives up in an outage',
     file: 'library/ownership.ts',
     right: 'shouldWait && locks.calls.hasEverConnected',

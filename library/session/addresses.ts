@@ -11,9 +11,12 @@ import type { Welcome } from '#core/envelope/frames.js';
 /** Tells a cluster from all others. The id alone does not, because all default clusters of one size share it. */
 export type ClusterMark = Pick<Welcome, 'clusterId' | 'origin'>;
 
+/** What a process says about itself and its cluster, in its greeting or in its status. */
+export type Introduction = Pick<Welcome, 'clusterId' | 'origin' | 'nodeId' | 'nodes'>;
+
 export function isNodeOf(
   cluster: ClusterMark,
-  { nodeId, clusterId, origin = 0 }: Welcome,
+  { nodeId, clusterId, origin = 0 }: Introduction,
 ): boolean {
   const isOwn = clusterId === cluster.clusterId && origin === cluster.origin && origin !== 0;
   return isOwn && nodeId !== 0;
@@ -62,7 +65,7 @@ export class Addresses {
   }
 
   /** Learns from a `Welcome`. For a learned address, `checkNode` must have accepted it. */
-  learn(address: string, welcome: Welcome): void {
+  learn(address: string, welcome: Introduction): void {
     const { nodeId, clusterId, origin, nodes = '' } = welcome;
     const members = nodes === '' ? [] : nodes.split(',');
     for (const member of members) if (!this.#isNode.has(member)) this.#setRole(member, true);
@@ -78,7 +81,7 @@ export class Addresses {
   }
 
   /** Follows the members while the client has no proxy. `welcome` is that of the node which it uses. */
-  learnFromNode({ clusterId, origin = 0, nodes = '' }: Welcome): void {
+  learnFromNode({ clusterId, origin = 0, nodes = '' }: Introduction): void {
     if (origin === 0 || nodes === '') return;
     this.#cluster ??= { clusterId, origin };
     this.#membersByNode = nodes.split(',');
@@ -89,7 +92,7 @@ export class Addresses {
    * Returns why the client must send nothing to this node, or null. A learned address may lead to another cluster, as
    * 127.0.0.1 does behind a tunnel.
    */
-  checkNode(address: string, welcome: Welcome): string | null {
+  checkNode(address: string, welcome: Introduction): string | null {
     if (!this.#nodes.includes(address)) return 'it is no longer a member';
     const cluster = this.#cluster;
     if (cluster === null || this.#listed.includes(address)) return null;

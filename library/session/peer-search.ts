@@ -22,14 +22,20 @@ import { emptyRequest, RequestKind, type Reply, type Welcome } from '#core/envel
 import type { Addresses } from './addresses.js';
 import { Jitter } from './jitter.js';
 import { backoffMs, Health, healthOf, isRejection, type Backoff } from './retry-policy.js';
-import { PATIENT_MS, Rounds, type Attempt, type Pace } from './rounds.js';
+import {
+  growingPatienceMs,
+  patienceWithEndpointMs,
+  PATIENT_MS,
+  rotate,
+  Rounds,
+  type Attempt,
+  type Pace,
+} from './rounds.js';
 import { PING_ID, type LinkEvent, type LinkPorts } from './session-types.js';
 import { Verdicts } from './verdicts.js';
 
 /** The longest pause between two rounds. A client whose node serves always waits this long. */
 const PAUSE_MS_MAX = 1_500;
-/** How long an address may be silent at first, before the next one is dialled too. */
-const IMPATIENT_MS = 500;
 /** A peer that has writes in flight, but answers none, is dialled first at most this often in a row. */
 const REDIALS_MAX = 5;
 
@@ -334,13 +340,10 @@ export class PeerSearch {
         if (this.#link === null) return backoffMs(this.#backoff, rounds - 1);
         return this.#health() === Health.serves ? PAUSE_MS_MAX : this.#pauseMs(rounds);
       },
-      patienceMs: (silentDials) => {
-        const hasChoice = endpoints().length + this.#addresses.nodes.length > 1;
-        // A first dial to the only address is more likely slow than at a frozen proxy behind a balancer.
-        if (!hasChoice && !this.hasEverConnected) return growingPatienceMs(2 + silentDials);
-        if (this.#health() === Health.serves) return PATIENT_MS;
-        return growingPatienceMs(Math.floor(silentDials / endpoints().length));
-      },
+      patienceMs: (silentDials) =>
+        this.#health() === Health.serves
+          ? PATIENT_MS
+          : patienceWithEndpointMs(this.#addresses, silentDials, this.hasEverConnected),
     };
   }
 
@@ -395,15 +398,6 @@ export class PeerSearch {
   }
 }
 
-/** All clients of a proxy search at the same moment, so their handshakes queue. More dials would only add to that. */
-const growingPatienceMs = (doublings: number): number =>
-  Math.min(PATIENT_MS, IMPATIENT_MS * 2 ** doublings);
-
 /** All proxies on one port have the same default name. */
 const isSameProcess = (a: Welcome, b: Welcome): boolean =>
   a.name === b.name && a.incarnation === b.incarnation;
-
-const rotate = (list: readonly string[], start: number): string[] => [
-  ...list.slice(start),
-  ...list.slice(0, start),
-];

@@ -1,16 +1,40 @@
 /**
- * Dials a list of addresses for `PeerSearch`, one after the other, and begins the next *round* after a pause.
+ * Dials a list of addresses for `PeerSearch` and for the command's status, one after the other, and begins the next
+ * *round* after a pause.
  *
  * A silent address does not lose its attempt. The next address is dialled beside it, as in Happy Eyeballs (RFC 8305).
  * So a short patience cannot starve a slow line or a busy peer, and the transport alone decides when a dial has failed.
  */
 import type { Welcome } from '#core/envelope/frames.js';
 import { Stopwatch } from '#core/failure-detector/stopwatch.js';
+import type { Addresses } from './addresses.js';
 import { Jitter } from './jitter.js';
 import type { LinkPorts } from './session-types.js';
 
 /** The patience with a process that has shown that it runs. */
 export const PATIENT_MS = 4_000;
+/** How long an address may be silent at first, before the next one is dialled too. */
+const IMPATIENT_MS = 500;
+
+/** All clients of a proxy search at the same moment, so their handshakes queue. More dials would only add to that. */
+export const growingPatienceMs = (doublings: number): number =>
+  Math.min(PATIENT_MS, IMPATIENT_MS * 2 ** doublings);
+
+export function patienceWithEndpointMs(
+  { endpoints, nodes }: Addresses,
+  silentDials: number,
+  hasEverConnected: boolean,
+): number {
+  const hasChoice = endpoints.length + nodes.length > 1;
+  // A first dial to the only address is more likely slow than at a frozen proxy behind a balancer.
+  if (!hasChoice && !hasEverConnected) return growingPatienceMs(2 + silentDials);
+  return growingPatienceMs(Math.floor(silentDials / endpoints.length));
+}
+
+export const rotate = (list: readonly string[], start: number): string[] => [
+  ...list.slice(start),
+  ...list.slice(0, start),
+];
 
 export interface Pace {
   /** The addresses of the next round. */
@@ -37,7 +61,7 @@ export interface Attempt {
 }
 
 interface Shared {
-  readonly ports: LinkPorts;
+  readonly ports: Pick<LinkPorts, 'dial' | 'hangUp'>;
   readonly seed: number;
   readonly ids: { last: number };
 }

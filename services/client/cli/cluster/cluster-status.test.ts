@@ -31,11 +31,6 @@ function viewOf(servedBy: string, origin = 7, addresses = NODES, clusterId = 'ou
 
 const failure = (code: status) => new NoAnswer('it is gone', { cause: { code } });
 
-async function until(isDone: () => boolean): Promise<void> {
-  do await pause(10);
-  while (!isDone());
-}
-
 /** What each address answers. Nothing listens at any other. */
 let servers: Map<string, ClusterView | Error | Promise<ClusterView>>;
 let asked: string[];
@@ -137,13 +132,26 @@ test('a silent proxy is followed by the next, which is asked first from then on'
   expect(asked).toEqual([PROXY, '127.0.0.1:2380', '127.0.0.1:2380']);
 });
 
-test('a proxy that answers after its nodes is not called dead', async () => {
-  const nodeAsked = until(() => asked.includes(ADA));
-  servers.set(
-    PROXY,
-    nodeAsked.then(() => viewOf('proxy')),
-  );
+test('a slow proxy is not called dead', async () => {
+  servers.set(PROXY, pause(700, viewOf('proxy')));
   expect(await open({ nodes: [ADA] }).read(TIMEOUT_MS)).not.toHaveProperty('proxyProblem');
+});
+
+test('a frozen proxy is named, and one that answers late wins over frozen nodes', async () => {
+  const frozen = new Promise<ClusterView>(() => undefined);
+  const late = '127.0.0.1:2380';
+  servers
+    .set(PROXY, frozen)
+    .set(late, pause(3_300, viewOf('proxy')))
+    .set(BOB, frozen);
+  const reports = await Promise.all([
+    open({ nodes: [ADA] }).read(TIMEOUT_MS),
+    open({ endpoints: [late], nodes: [BOB] }).read(TIMEOUT_MS),
+  ]);
+  expect(reports.map(({ proxyProblem }) => proxyProblem)).toEqual([
+    `${PROXY} does not answer`,
+    undefined,
+  ]);
 });
 
 test('a connection that has died silently is replaced by one to the same proxy', async () => {

@@ -1,4 +1,4 @@
-/** Calls the service `Admin` at a proxy, or at the nodes while no proxy answers. `status-search.ts` finds the peer. */
+/** Calls the service `Admin` at a proxy, or at the nodes while no proxy answers. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type {
   HashKeysRequest,
@@ -12,9 +12,18 @@ import { checkPlaintextHosts } from '#runtime/tls/index.js';
 import { isSelfReport } from '../doctor/membership.js';
 import type { CliEnvironment, StatusReader } from '../environment.js';
 import type { Settings } from '../settings.js';
-import { NoAnswer, StatusUnavailable } from './status-client.js';
-import { searchStatus, welcomeOf, type StatusAnswer } from './status-search.js';
+import { describeSilence, NoAnswer, StatusUnavailable } from './status-client.js';
+import {
+  askEndpoints,
+  introductionOf,
+  type EndpointSearch,
+  type StatusAnswer,
+} from './status-search.js';
 
+/** How long the nodes wait for a silent proxy. Their report would call that proxy dead. */
+const PROXY_WAIT_MS = 3_000;
+/** A shorter timeout does not show that a proxy is gone. */
+const SILENCE_MS_MIN = 1_000;
 const NODE_TIMEOUT_MS = 5_000;
 /** How long the first answer of a node waits for the others. One of them may be frozen. */
 const OTHER_NODES_WAIT_MS = 1_000;
@@ -61,17 +70,22 @@ export class ClusterStatus {
 
   /** Waits at most `timeoutMs` for each address. Rejects with the error of the proxies if no node answers either. */
   async read(timeoutMs: number): Promise<ClusterReport> {
-    const { addresses } = this;
-    const ask = (address: string, signal: AbortSignal): Promise<ClusterView> => {
-      const limitMs = addresses.endpoints.includes(address) ? Infinity : NODE_TIMEOUT_MS;
-      return this.#call(address, (reader) => reader.read(Math.min(timeoutMs, limitMs)), signal);
-    };
-    const preferred = addresses.endpoints.find((each) => each === this.#source) ?? null;
-    const answer = await searchStatus(addresses, ask, timeoutMs, preferred);
-    const { proxyProblem } = answer;
-    const { address, view } = proxyProblem === undefined ? answer : await this.#askOthers(answer);
-    this.#source = address;
-    return proxyProblem === undefined ? view : { ...view, proxyProblem };
+    const search = askEndpoints(
+      this.addresses,
+      (address, signal) => this.#call(address, (reader) => reader.read(timeoutMs), signal),
+      this.#source ?? '',
+    );
+    const end = new AbortController();
+    try {
+      const answer =
+        (await Promise.race([search.answer, pause(PROXY_WAIT_MS, null, end)])) ??
+        (await this.#fallBack(search, timeoutMs, end.signal));
+      this.#source = answer.address;
+      return answer.view;
+    } finally {
+      search.stop();
+      end.abort();
+    }
   }
 
   members(timeoutMs: number, token?: string): Promise<MemberList> {
@@ -89,24 +103,56 @@ export class ClusterStatus {
     this.#busy.clear();
   }
 
-  /** A node knows little about the others. This asks each of them too, and returns the answer of the newest. */
-  async #askOthers(first: StatusAnswer): Promise<StatusAnswer> {
-    const answers = [first];
-    const wait = new AbortController();
-    const others = this.nodes.filter((address) => address !== first.address);
-    const reads = others.map(async (address) => {
-      const view = await this.#call(address, (reader) => reader.read(NODE_TIMEOUT_MS), wait.signal);
-      if (this.addresses.checkNode(address, welcomeOf(view)) === null)
-        answers.push({ address, view });
-    });
-    await Promise.race([Promise.allSettled(reads), pause(OTHER_NODES_WAIT_MS, null, wait)]);
-    wait.abort();
+  /** Asks the nodes, unless a proxy has rejected this client. A silent proxy may still answer first. */
+  async #fallBack(
+    search: EndpointSearch,
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<StatusAnswer & { readonly view: ClusterReport }> {
+    const { endpoints } = this.addresses;
+    const failures = (): Error[] => endpoints.flatMap((each) => search.errors.get(each) ?? []);
+    const isRejected = failures().some((error) => !isOutage(error, timeoutMs));
+    const byNodes = isRejected
+      ? null
+      : this.#askNodes(Math.min(timeoutMs, NODE_TIMEOUT_MS), signal);
+    const byProxy = search.answer.then((answer) => answer ?? byNodes);
+    const answer = (await Promise.race([byNodes, byProxy])) ?? (await byProxy);
+    if (answer === null) throw combine(failures());
+    if (endpoints.includes(answer.address)) return answer;
+
+    const problems = endpoints.map(
+      (each) => search.errors.get(each)?.message ?? describeSilence(each),
+    );
+    return { ...answer, view: { ...answer.view, proxyProblem: problems.join('; ') } };
+  }
+
+  /** A node knows little about the others. So this asks all, and completes the answer of the newest. */
+  async #askNodes(timeoutMs: number, signal: AbortSignal): Promise<StatusAnswer | null> {
+    const answers: StatusAnswer[] = [];
+    const asked = new Set<string>();
+    const askOthers = (): Promise<void>[] =>
+      this.nodes
+        .filter((each) => !asked.has(each))
+        .map(async (address) => {
+          asked.add(address);
+          const view = await this.#call(address, (reader) => reader.read(timeoutMs), signal);
+          const problem = this.addresses.checkNode(address, introductionOf(view));
+          if (problem !== null) throw new NoAnswer(problem);
+          if (answers.push({ address, view }) === 1)
+            this.addresses.learnFromNode(introductionOf(view));
+        });
+    const reads = askOthers();
+    await Promise.any(reads).catch(() => undefined);
+    // The first answer may name further members.
+    const all = Promise.allSettled([...reads, ...askOthers()]);
+    await Promise.race([all, pause(OTHER_NODES_WAIT_MS, null, { signal })]);
 
     const commitIndexOf = ({ view }: StatusAnswer): number => ownState(view)?.commitIndex ?? 0;
     const position = ({ address }: StatusAnswer): number => this.nodes.indexOf(address);
-    const [newest = first, ...rest] = answers.toSorted(
+    const [newest, ...rest] = answers.toSorted(
       (a, b) => commitIndexOf(b) - commitIndexOf(a) || position(a) - position(b),
     );
+    if (newest === undefined) return null;
     const otherViews = rest.map(({ view }) => view);
     return { address: newest.address, view: withSelfReports(newest.view, otherViews) };
   }
@@ -164,4 +210,19 @@ function withSelfReports(view: ClusterView, others: readonly ClusterView[]): Clu
     (node) => reports.find(({ state }) => state?.nodeId === node.state?.nodeId) ?? node,
   );
   return { ...view, ...evaluateHealth(nodes) };
+}
+
+function isOutage(error: unknown, timeoutMs: number): boolean {
+  return error instanceof NoAnswer && (!error.isSilent || timeoutMs >= SILENCE_MS_MIN);
+}
+
+/** A wrong address or certificate says more than an outage. */
+function combine(errors: readonly Error[]): Error {
+  const mistake = errors.find(
+    (error) => errors.length === 1 || !(error instanceof StatusUnavailable),
+  );
+  if (mistake !== undefined) return mistake;
+  const Failure = errors.every((error) => error instanceof NoAnswer) ? NoAnswer : StatusUnavailable;
+  const text = errors.map(({ message }) => message).join('; ');
+  return new Failure(text, { cause: errors.at(-1)?.cause });
 }

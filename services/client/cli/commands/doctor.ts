@@ -46,7 +46,7 @@ import { checkReachability, type Target } from '../doctor/reachability.js';
 import { ExitCode, exitCodeForHealth, UsageError } from '../exit-code.js';
 import { adviseOnProxy } from '../cluster/outage-advice.js';
 import { StatusUnavailable } from '../cluster/status-client.js';
-import { welcomeOf } from '../cluster/status-search.js';
+import { introductionOf } from '../cluster/status-search.js';
 import type { Command } from '../command.js';
 
 const ROLES: readonly HostRole[] = ['node', 'proxy', 'client'];
@@ -253,7 +253,7 @@ async function checkWithoutProxy(
   answers: readonly Answer[],
 ): Promise<DoctorReport | null> {
   const views = viewsOf(answers);
-  if (views.length === answers.length || views.some((view) => welcomeOf(view).nodeId === 0))
+  if (views.length === answers.length || views.some((view) => introductionOf(view).nodeId === 0))
     return null;
 
   const view = await invocation.status(STATUS_TIMEOUT_MS).catch(() => null);

@@ -3,7 +3,7 @@ import { toClientOptions } from '#library/configuration.js';
 import { isNodeOf } from '#library/session/addresses.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import { mayCall } from '../cluster/cluster-status.js';
-import { welcomeOf } from '../cluster/status-search.js';
+import { introductionOf } from '../cluster/status-search.js';
 import type { Invocation } from '../invocation.js';
 import { queryStatus } from './answer.js';
 import { badFinding, okFinding, skippedFinding, warnFinding, type Finding } from './finding.js';
@@ -23,7 +23,7 @@ export async function checkClientNodes(
   if (why !== null) return [skippedFinding(WHAT, why)];
   if (proxy?.overEtcd === true)
     return [skippedFinding(WHAT, 'a proxy in front of etcd has no nodes')];
-  if (proxy === null || welcomeOf(proxy).origin === 0)
+  if (proxy === null || introductionOf(proxy).origin === 0)
     return [skippedFinding(WHAT, 'this needs a proxy that has reached its nodes')];
 
   const findings = await Promise.all(nodes.map((node) => checkNode(invocation, node, proxy)));
@@ -42,7 +42,7 @@ async function checkNode(
   const answer = await queryStatus(cli.openStatus(address, settings.tls, null), address);
   if (answer.kind === 'failed') return warnFinding(WHAT, answer.failure, UNUSABLE);
 
-  if (!isNodeOf(welcomeOf(proxy), welcomeOf(answer.view))) {
+  if (!isNodeOf(introductionOf(proxy), introductionOf(answer.view))) {
     const remedy = 'correct NODES, or commands will write there while the proxy is down';
     return badFinding(WHAT, `${address} is not a node of the proxy's cluster`, remedy);
   }

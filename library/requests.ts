@@ -3,6 +3,7 @@
  * have already passed the checks of `signatures.ts`. `results.ts` does the same for the responses.
  */
 import { isUint8Array } from 'node:util/types';
+import { endOfPrefix as endOfTextPrefix } from '#core/api/prefix.js';
 import type { NewRequest } from '#core/api/methods.js';
 import { int64Of, type Encodable } from '#core/protobuf/index.js';
 import {
@@ -69,15 +70,8 @@ export function toKeyRange(selector: KeySelector): Record<'key' | 'rangeEnd', Ui
 
 /** Returns the smallest key after all keys with this prefix, or `ZERO_BYTE` if there is none. */
 export function endOfPrefix(prefix: Uint8Array): Uint8Array {
-  for (let at = prefix.length - 1; at >= 0; at -= 1) {
-    const byte = prefix[at] ?? 0xff;
-    if (byte === 0xff) continue;
-    // On a Buffer, `slice` would return a view, and the next line would change the caller's prefix.
-    const end = new Uint8Array(prefix.subarray(0, at + 1));
-    end[at] = byte + 1;
-    return end;
-  }
-  return ZERO_BYTE;
+  const end = endOfTextPrefix(Buffer.from(prefix).toString('latin1'));
+  return end === null ? ZERO_BYTE : new Uint8Array(Buffer.from(end, 'latin1'));
 }
 
 export function putRequest(key: Data, value: Value, options: PutOptions): NewRequest<'Put'> {

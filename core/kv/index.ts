@@ -89,7 +89,7 @@ export { Store } from './store.js';
 export * from './types.js';
 export { isReadOnly } from './validation.js';
 export { BYTES_OF_UNIT, unitsOf, WorkCounter } from './work.js';
-export { afterPrefix, inRange } from './data/key-range.js';
+export { inRange } from './data/key-range.js';
 export { bytesOfPair, dataBytesOf } from './data/stored-pair.js';
 export { withoutPairs } from './sessions/outline.js';
 export { clampTime, formatTime, parseTime, UNKNOWN_TIME_MS } from './text/time.js';

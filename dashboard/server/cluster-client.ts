@@ -2,7 +2,7 @@
  * Calls the cluster on behalf of one user of the dashboard. Each call carries that user's login, so the nodes check the
  * user's rights and name the user in their audit logs. These calls are rare, so each has a connection of its own.
  */
-import { endOfPrefix } from '#runtime/folders/folders.js';
+import { endOfPrefix } from '#core/api/prefix.js';
 import { NodeObserver } from '#runtime/rpc/admin/observer.js';
 import { networkTransport, Relevo, type Transport } from '#library/index.js';
 import { withAnswerLimit } from './answer-limit.js';

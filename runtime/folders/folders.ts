@@ -3,6 +3,7 @@
  * a key prefix that ends with a slash. etcd's API has only ranges, so a folder is listed by reading keys in order,
  * and skipping to the end of each subfolder. The cost thus depends on what is shown, and not on the number of keys.
  */
+import { endOfPrefix } from '#core/api/prefix.js';
 
 export const PAGE_ENTRIES = 100;
 const SCAN_KEYS = 2_000;
@@ -118,11 +119,4 @@ async function withFullCount<Pair extends Keyed>(
     limit: COUNT_ONLY,
   });
   return { ...entry, count };
-}
-
-/** Returns the first key after all keys with this prefix, or null if there is none. */
-export function endOfPrefix(prefix: Bytes): Bytes | null {
-  let last = prefix.length - 1;
-  while (last >= 0 && prefix[last] === '\xff') last -= 1;
-  return last < 0 ? null : prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);
 }

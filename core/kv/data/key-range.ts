@@ -2,6 +2,7 @@
  * Interprets etcd's ranges of keys (`KeyRange`). A range may be a single key, have no end, or stand for a prefix.
  * Reads, deletes, watches and permissions use these functions, so that they all agree on these cases.
  */
+import { endOfPrefix } from '#core/api/prefix.js';
 import type { KeyRange, ByteString } from '../types.js';
 
 /** Returns the first key after the range, or null if the range has no end. */
@@ -22,13 +23,5 @@ export const parseRangeEnd = (rangeEnd: ByteString): KeyRange['end'] =>
 export function asPrefix({ key, end }: KeyRange): ByteString | null {
   // No key is empty, so these are all keys.
   if (end === '\0' && key <= '\0') return '';
-  return end !== null && key !== '' && end === afterPrefix(key) ? key : null;
-}
-
-/** Returns the first key after all keys with this prefix. */
-export function afterPrefix(prefix: ByteString): ByteString {
-  let last = prefix.length - 1;
-  while (last >= 0 && prefix[last] === '\xff') last -= 1;
-  if (last < 0) return '\0';
-  return prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);
+  return end !== null && key !== '' && end === (endOfPrefix(key) ?? '\0') ? key : null;
 }

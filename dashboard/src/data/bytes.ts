@@ -125,4 +125,4 @@ export function dumpLine(bytes: Bytes, row: number, width: number): string {
   return `${offset}  ${digits.padEnd(3 * width)} ${part.replace(/[^ -~]/g, '·')}`;
 }
 
-export { endOfPrefix } from '#runtime/folders/folders.js';
+export { endOfPrefix } from '#core/api/prefix.js';

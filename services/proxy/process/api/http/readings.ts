@@ -3,7 +3,8 @@ import { isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import type { OutgoingHttpHeaders } from 'node:http';
 import { deadlineOf } from '#core/api/reserved.js';
-import { afterPrefix, fromBytes, type ByteString } from '#core/kv/index.js';
+import { endOfPrefix } from '#core/api/prefix.js';
+import { fromBytes, type ByteString } from '#core/kv/index.js';
 import { decodeViews, iterateFieldsInParts, type ViewsOf } from '#core/protobuf/index.js';
 import { KeyValue, RangeResponse } from '#proto/generated/messages.js';
 import { asBuffer, joined, LongMessage } from '#runtime/rpc/transport/encoded-message.js';
@@ -88,7 +89,7 @@ export function prefixSubject(send: Send, prefix: ByteString, query: Query, path
     throw new BadRequest('the parameter after lacks the prefix; give the whole name of a key');
   // No key is empty, so the smallest one is a zero byte.
   const first = after === undefined ? prefix || '\0' : `${after}\0`;
-  const keys = { key: first, rangeEnd: afterPrefix(prefix) };
+  const keys = { key: first, rangeEnd: endOfPrefix(prefix) ?? '\0' };
   const named = query.prefix === undefined ? '' : `prefix=${encodePercents(prefix)}&`;
   // Java drops the path's last segment if a link has only a query. A whole path would be wrong behind a reverse proxy.
   const segment = path.slice(path.lastIndexOf('/') + 1).replace(/[^\w%.~-]/g, encodePercents);

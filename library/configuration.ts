@@ -26,8 +26,8 @@ export function loadProcessConfig(): ClientConfig {
     environment,
     settingsDirectory(environment, directory),
     invocationDirectory(environment, directory),
+    'RELEVO_ENDPOINTS=HOST:PORT',
   );
   if (config.unreachableReason === null) return config;
-  const text = config.unreachableReason.replace('--endpoints ', 'RELEVO_ENDPOINTS=');
-  throw new RelevoError('connection-lost', 'not-done', text);
+  throw new RelevoError('connection-lost', 'not-done', config.unreachableReason);
 }

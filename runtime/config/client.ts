@@ -61,13 +61,14 @@ export function loadClientConfig(
   environment: Environment,
   directory: string,
   workingDirectory: string = directory,
+  endpointsExample = '--endpoints HOST:PORT',
 ): ClientConfig {
   const own = withoutStoredVariables(environment);
   // `any` tolerates unknown names in .env, because that file may belong to another program.
   const sources = openSources(CLIENT_SETTINGS, argv, own, directory, 'any');
   const reader = new SettingsReader(sources);
   const givenEndpoints = sources.given(CLIENT_SETTINGS.endpoints.name)?.text;
-  const inDirectory = findDirectoryCluster(join(workingDirectory, DATA_ROOT));
+  const inDirectory = findDirectoryCluster(join(workingDirectory, DATA_ROOT), endpointsExample);
   const localCluster: DirectoryCluster =
     givenEndpoints !== undefined ? { type: 'none' } : inDirectory;
   const parsed = reader.read(CLIENT_SETTINGS);

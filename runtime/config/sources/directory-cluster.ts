@@ -68,21 +68,20 @@ function removeIfEmpty(directory: string): void {
   }
 }
 
-export function findDirectoryCluster(dataRoot: string): DirectoryCluster {
+/** `endpointsExample` shows the user how to name another cluster. */
+export function findDirectoryCluster(dataRoot: string, endpointsExample: string): DirectoryCluster {
   const running = readRunningProxies(join(dataRoot, RUNNING_DIRECTORY));
   const [first] = running;
   if (first === undefined) {
     if (readSavedCluster(dataRoot) === null) return { type: 'none' };
     const problem =
       `the cluster of this directory (${dataRoot}) is not running; start it with ${COMMAND_NAMES.start}, or wait for ` +
-      'its proxy if you have started that yourself, or connect to another cluster with --endpoints HOST:PORT';
+      `its proxy if you have started that yourself, or connect to another cluster with ${endpointsExample}`;
     return { type: 'unreachable', problem };
   }
   const endpoints = running.flatMap((each) => each.endpoints);
   if (running.some(({ clusterId, etcd }) => clusterId !== first.clusterId || etcd !== first.etcd)) {
-    const problem =
-      `proxies of several clusters run in this directory (${endpoints.join(', ')}); choose one with ` +
-      '--endpoints HOST:PORT';
+    const problem = `proxies of several clusters run in this directory (${endpoints.join(', ')}); choose one with ${endpointsExample}`;
     return { type: 'unreachable', problem };
   }
   const { clusterId, nodes = [], tlsDirectory } = first;

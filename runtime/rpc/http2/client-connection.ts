@@ -11,7 +11,7 @@ import type { ClientTlsOptions } from '../transport/client-tls.js';
 import { PREFACE } from '../server/protocol-detection.js';
 import { HOST_NAMES, explainLookupError, type HostNames } from '../transport/host-names.js';
 import { goAwayReason } from '../transport/stream-end.js';
-import { UploadProgress, type PingPosition } from '../transport/upload-progress.js';
+import { UploadProgress } from '../transport/upload-progress.js';
 import { Connection, BORROWED_DATA } from './connection.js';
 import type { FrameReader } from './frame-reader.js';
 import {
@@ -75,11 +75,7 @@ class CallError extends Error implements CallStatus {
 const TICK_MS = 1_000;
 /** The content of the PINGs between data. Those of the keepalive have only zeros. */
 const UPLOAD_PING = Buffer.alloc(PING_BYTES, 1);
-/**
- * If a PING waits longer behind our data, the line is slow. Then only little data may be on its way, because our
- * answers to the server's PINGs wait behind it too.
- */
-const QUEUED_MS_MAX = 500;
+/** On a slow line, only little data may be on its way, because our answers to the server's PINGs wait behind it. */
 const SLOW_LINE_PINGS_MAX = 12;
 /**
  * A message buffer may be this many times larger than the bytes received so far.
@@ -110,12 +106,9 @@ export class ClientConnection extends Connection {
   /** Whether a part of a unary response has arrived since the last tick. */
   #isReceiving = false;
   readonly #onReceiving: () => void;
-  readonly #onUploadAdvanced: (() => void) | undefined;
-  readonly #upload = new UploadProgress(performance.now());
-  /** The unanswered PINGs between data, the oldest first. */
-  readonly #uploadPings: PingPosition[] = [];
-  #roundTripMsMin = Infinity;
-  #isLineSlow = false;
+  readonly #upload: UploadProgress | undefined;
+  /** Gets the answer to each PING between data, the oldest first. */
+  readonly #uploadPings: ((isAnswered: boolean) => void)[] = [];
 
   /**
    * Connects to `address` (`host:port`). Calls may begin at once. If the connection fails,
@@ -146,7 +139,7 @@ export class ClientConnection extends Connection {
     this.#address = address;
     this.#isSecure = tls !== null;
     this.#handshakeMsLeft = handshakeMs;
-    this.#onUploadAdvanced = options.uploadAdvanced;
+    this.#upload = options.uploadAdvanced && this.#trackUpload(options.uploadAdvanced);
     this.#onReceiving = () => {
       this.#isReceiving = true;
       options.receiving?.();
@@ -231,28 +224,23 @@ export class ClientConnection extends Connection {
   }
 
   override room(): number {
-    return this.#isLineSlow && this.#uploadPings.length >= SLOW_LINE_PINGS_MAX ? 0 : super.room();
+    const isFull = this.#upload?.isLineSlow && this.#upload.unansweredPings >= SLOW_LINE_PINGS_MAX;
+    return isFull ? 0 : super.room();
   }
 
   override countSent(bytes: number): void {
     super.countSent(bytes);
-    if (this.#onUploadAdvanced === undefined || !this.#upload.count(bytes)) return;
-    const position = this.#upload.tryPing(performance.now());
-    if (position === null) return;
-    this.#uploadPings.push(position);
-    this.output().add(FrameType.ping, 0, 0, UPLOAD_PING);
+    this.#upload?.onSent(bytes);
   }
 
-  #onUploadPingAnswered(): void {
-    const position = this.#uploadPings.shift();
-    if (position === undefined) return;
-    const now = performance.now();
-    const roundTripMs = now - position.sentAt;
-    this.#roundTripMsMin = Math.min(this.#roundTripMsMin, roundTripMs);
-    this.#isLineSlow = roundTripMs > this.#roundTripMsMin + QUEUED_MS_MAX;
-    // Schedule a flush for the data that has waited for this answer.
-    this.output();
-    if (this.#upload.onAnswer(position, now)) this.#onUploadAdvanced?.();
+  #trackUpload(advanced: () => void): UploadProgress {
+    const now = (): number => performance.now();
+    const ping = (done: (isAnswered: boolean) => void): void => {
+      this.#uploadPings.push(done);
+      this.output().add(FrameType.ping, 0, 0, UPLOAD_PING);
+    };
+    // `output` schedules a flush for the data that has waited for an answer.
+    return new UploadProgress({ ping, advanced, now, lineMs: now }, () => this.output());
   }
 
   protected handleHeaders({ stream: id, flags, bytes, start, end }: FrameReader): void {
@@ -276,7 +264,7 @@ export class ClientConnection extends Connection {
 
   protected handleControl({ type, content }: FrameReader): void {
     if (type === FrameType.settings) this.#advanceQueue();
-    if (type === FrameType.ping && UPLOAD_PING.equals(content)) this.#onUploadPingAnswered();
+    if (type === FrameType.ping && UPLOAD_PING.equals(content)) this.#uploadPings.shift()?.(true);
     if (type !== FrameType.goAway) return;
     const code = content.readUInt32BE(4);
     const reason = goAwayReason(code, content.subarray(GOAWAY_FIXED_BYTES));

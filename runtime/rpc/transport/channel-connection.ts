@@ -136,7 +136,7 @@ export class ChannelConnection {
       ping: (done) => this.#ping(session, done),
       advanced: () => this.#events.uploadAdvanced(),
       now: () => performance.now(),
-      idleMs: () => performance.nodeTiming.idleTime,
+      lineMs: () => performance.nodeTiming.idleTime,
     });
     return Object.assign(stream, { write: writer.write }).on('data', () => {
       // After a graceful GOAWAY the stream continues, but Node sends no more PINGs.

@@ -35,7 +35,7 @@ function lineOf({ bytesPerMs = 1e6, roundTripMs = 1, turnMs = 0 }) {
     },
     advanced: () => signsAt.push(Date.now()),
     now: () => Date.now(),
-    idleMs: () => (turnMs > 0 ? 0 : Date.now()),
+    lineMs: () => (turnMs > 0 ? 0 : Date.now()),
   });
   /** Resolves when all has arrived, with the number of pieces and the longest time without a sign of progress. */
   const send = async (...messages: Buffer[]) => {
@@ -91,7 +91,7 @@ test('a failed piece ends its message', () => {
   const failure = new Error('the stream is closed');
   const write = jest.fn((_bytes: Buffer, done: (error: Error) => void) => done(failure));
   const [ignore, done] = [jest.fn(), jest.fn()];
-  const ports = { write, ping: ignore, advanced: ignore, now: () => 0, idleMs: () => 0 };
+  const ports = { write, ping: ignore, advanced: ignore, now: () => 0, lineMs: () => 0 };
   new PacedWriter(ports).write(VALUE, done);
   jest.runAllTicks();
   expect([write.mock.calls.length, done.mock.calls]).toEqual([1, [[failure]]]);

@@ -6,20 +6,12 @@
  * Each piece costs a turn of the event loop. So the pieces grow while the line keeps up, and a fast line soon gets
  * whole messages. On a slow line, a piece is what the line carries in `PIECE_MS`.
  */
-import { PING_DISTANCE_BYTES, UploadProgress, type PingPosition } from './upload-progress.js';
+import { PING_DISTANCE_BYTES, UploadProgress, type UploadPorts } from './upload-progress.js';
 
 type Done = (error?: Error | null) => void;
 
-export interface PacedPorts {
+export interface PacedPorts extends UploadPorts {
   write(bytes: Buffer, done: Done): void;
-  /** Sends a PING. `done` is called later, also if the PING has failed, unless the connection has closed. */
-  ping(done: (isAnswered: boolean) => void): void;
-  /** The server has read another part of a slow upload. */
-  advanced(): void;
-  /** The time in ms. */
-  now(): number;
-  /** For how many ms the process has waited for I/O. By this clock, a busy process does not look like a slow line. */
-  idleMs(): number;
 }
 
 const PIECE_MS = 100;
@@ -32,21 +24,17 @@ export class PacedWriter {
   readonly #ports: PacedPorts;
   readonly #upload: UploadProgress;
   #pieceBytes = PING_DISTANCE_BYTES;
-  #unansweredPings = 0;
   /** Continues the write that waits for the answer to a PING. */
   #resume: (() => void) | null = null;
-  /** The last answer, and the shortest round trip. Both times are by `idleMs`. */
-  #lastAnswer = { at: 0, bytes: 0 };
-  #roundTripMsMin = Infinity;
 
   constructor(ports: PacedPorts) {
     this.#ports = ports;
-    this.#upload = new UploadProgress(ports.now());
+    this.#upload = new UploadProgress(ports, (bytes, ms) => this.#onPingEnded(bytes, ms));
   }
 
   /** The next message may be written only after `done`. grpc-js keeps that rule. */
   readonly write = (message: Buffer, done: Done): void => {
-    if (this.#unansweredPings >= UNANSWERED_PINGS_MAX) {
+    if (this.#upload.unansweredPings >= UNANSWERED_PINGS_MAX) {
       this.#resume = () => this.write(message, done);
       return;
     }
@@ -54,7 +42,7 @@ export class PacedWriter {
     const piece =
       message.length > this.#pieceBytes ? message.subarray(0, this.#pieceBytes) : message;
     this.#ports.write(piece, (error) => {
-      if (!error && this.#upload.count(piece.length)) this.#ping();
+      if (!error) this.#upload.onSent(piece.length);
       if (error || piece === message) {
         done(error);
         return;
@@ -65,34 +53,11 @@ export class PacedWriter {
     });
   };
 
-  #ping(): void {
-    const ports = this.#ports;
-    const position = this.#upload.tryPing(ports.now());
-    if (position === null) return;
-
-    const sentAt = ports.idleMs();
-    this.#unansweredPings += 1;
-    ports.ping((isAnswered) => {
-      this.#unansweredPings -= 1;
-      if (this.#resume !== null) queueMicrotask(this.#resume);
-      this.#resume = null;
-      if (!isAnswered) return;
-
-      this.#fitPiecesToLine(position, sentAt);
-      if (this.#upload.onAnswer(position, ports.now())) ports.advanced();
-    });
-  }
-
-  /** Measures how long the line took for the bytes since the previous PING. A long round trip is not a slow line. */
-  #fitPiecesToLine({ bytes }: PingPosition, sentAt: number): void {
-    const at = this.#ports.idleMs();
-    const last = this.#lastAnswer;
-    this.#lastAnswer = { at, bytes };
-    this.#roundTripMsMin = Math.min(this.#roundTripMsMin, at - sentAt);
-
-    const lineMs = at - Math.max(last.at, sentAt + this.#roundTripMsMin);
+  #onPingEnded(bytes: number, lineMs: number): void {
+    if (this.#resume !== null) queueMicrotask(this.#resume);
+    this.#resume = null;
     if (lineMs <= PIECE_MS) return;
-    const fittingBytes = Math.floor(((bytes - last.bytes) * PIECE_MS) / lineMs);
+    const fittingBytes = Math.floor((bytes * PIECE_MS) / lineMs);
     this.#pieceBytes = Math.max(PING_DISTANCE_BYTES, Math.min(this.#pieceBytes, fittingBytes));
   }
 }

@@ -151,8 +151,6 @@ export const ERRORS = {
   /** Too few voters would answer after the change. */
   'no-quorum-left': refused('failedPrecondition', 'unhealthy cluster'),
   'not-changed': refused('failedPrecondition'),
-  /** Only a leader of an earlier build refuses `SetReadOnly` in this way, if it has not heard from a member. */
-  'not-upgraded': notDone('failedPrecondition'),
   /** The leader has given up a transfer. */
   'not-handed-over': refused('failedPrecondition'),
   /** The term of a transfer has ended, but its target does not lead. */

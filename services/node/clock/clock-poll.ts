@@ -39,7 +39,7 @@ export class ClockPoll {
   /** Whether a majority had agreed with this clock before it stepped. */
   readonly #followsStep: boolean;
   readonly #opinions = new Map<NodeId, PeerOpinion>();
-  /** It includes the nodes of older releases, which have no opinion. */
+  /** It includes the nodes whose opinions were forgotten. */
   readonly #answered = new Set<NodeId>();
   #majority = new Set<Opinion>();
   #waitEndsAt = Infinity;
@@ -50,13 +50,7 @@ export class ClockPoll {
   }
 
   /** Records the reply to a heartbeat. */
-  add(node: NodeId, report: ClockReport | undefined, now: number): void {
-    if (report === undefined) {
-      this.#answered.add(node);
-      this.#opinions.delete(node);
-      return;
-    }
-
+  add(node: NodeId, report: ClockReport, now: number): void {
     const { askedAtUs = -Infinity, wallClockMs, offsetMs, standing } = report;
     const askedAt = askedAtUs / US_PER_MS;
     if (askedAt < (this.#opinions.get(node)?.askedAt ?? this.#beganAt) || askedAt > now) return;

@@ -63,11 +63,6 @@ class Node {
     this.clock.receive(nodeId(from), REPLY, report);
     return this;
   }
-
-  hearOlderRelease(from: number): this {
-    this.clock.receive(nodeId(from), REPLY, undefined);
-    return this;
-  }
 }
 
 test('a single voter, and a new leader whose clock was right, know the time at once', () => {
@@ -123,13 +118,4 @@ test('a learner has no vote', () => {
 test('the report of a dead node stops counting', () => {
   const node = new Node().lead().hear(3, 0).hear(2, HOUR_MS).pass(6_000).hear(3, HOUR_MS);
   expect(node.timeErrorMs).toBe(0);
-});
-
-test('a new leader waits for no opinion of an older release, nor for a dead node beside it', () => {
-  expect(new Node().lead().hearOlderRelease(2).timeErrorMs).toBe(0);
-});
-
-test('after a step, the answer of an older release does not end the doubt', () => {
-  const node = new Node().lead().hear(3, 0).pass(10, HOUR_MS).hearOlderRelease(2);
-  expect([node.timeErrorMs, node.hear(3, 0, 'right').timeErrorMs]).toEqual(['doubt', 0]);
 });

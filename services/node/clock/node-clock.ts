@@ -103,12 +103,12 @@ export class NodeClock implements LeaderClock {
   }
 
   /** Call it before Raft gets the message. */
-  receive(from: NodeId, { type, term }: Message, note: ClockNote | undefined): void {
+  receive(from: NodeId, { term }: Message, note: ClockNote | undefined): void {
     if (term < this.#raft.term) return;
     if (note?.type === 'question') {
       this.#question = { term, askedAtUs: note.askedAtUs };
       this.#verdict = note.verdict ?? this.#verdict;
-    } else if (type === 'heartbeat-reply' && term === this.#raft.term && this.#poll !== null) {
+    } else if (note !== undefined && term === this.#raft.term && this.#poll !== null) {
       this.#poll.add(from, note, this.#now);
       this.#decide(this.#poll);
     }

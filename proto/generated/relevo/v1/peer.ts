@@ -62,8 +62,6 @@ export interface PeerGreeting {
    * Nodes with different origins refuse each other.
    */
   origin: number;
-  /** Always true. A leader of an earlier build refuses Extensions.SetReadOnly unless each member has sent it. */
-  knowsReadOnly?: boolean | undefined;
 }
 
 export interface PeerMessages {
@@ -308,7 +306,6 @@ function createBasePeerGreeting(): PeerGreeting {
     recordedAt: 0,
     recordedStores: [],
     origin: 0,
-    knowsReadOnly: undefined,
   };
 }
 
@@ -361,9 +358,6 @@ export const PeerGreeting: MessageFns<PeerGreeting> = {
     }
     if (message.origin !== 0) {
       writer.uint32(144).uint64(message.origin);
-    }
-    if (message.knowsReadOnly !== undefined) {
-      writer.uint32(240).bool(message.knowsReadOnly);
     }
     return writer;
   },
@@ -507,14 +501,6 @@ export const PeerGreeting: MessageFns<PeerGreeting> = {
             }
 
             message.origin = longToNumber(reader.uint64());
-            continue;
-          }
-          case 30: {
-            if (tag !== 240) {
-              break;
-            }
-
-            message.knowsReadOnly = reader.bool();
             continue;
           }
         }

@@ -397,7 +397,6 @@ export class Peers {
       nodeList,
       address: this.#ownAddress,
       capacity: this.#config.capacity,
-      knowsReadOnly: true,
     };
   }
 

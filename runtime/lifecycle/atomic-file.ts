@@ -2,6 +2,7 @@
  * Writes files atomically, for commands that save backups or certificates. A file gets its final name only when it is
  * complete and synced, so a crash or a full disk never leaves half a file under that name.
  */
+import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import {
   closeSync,
@@ -38,7 +39,7 @@ export class WriteFailed extends Error {
 export interface AtomicFileOptions {
   /** The permissions of the file. By default only the owner has access. */
   readonly mode?: number;
-  /** The file gets exactly this mode and owner, instead of `mode`. It is an error if the process may not set them. */
+  /** The old file, whose mode, owner and ACL replace `mode`. It is an error if the process may not set the owner. */
   readonly like?: Pick<Stats, 'mode' | 'uid' | 'gid'>;
   /** True (the default) if `commit` may replace an existing file. If false, `commit` fails if the file exists. */
   readonly replaces?: boolean;
@@ -75,7 +76,7 @@ export class AtomicFile {
     } catch (error) {
       throw new WriteFailed(path, error);
     }
-    if (like !== undefined) this.#runOrAbandon((descriptor) => copyAccess(descriptor, like));
+    if (like !== undefined) this.#runOrAbandon((descriptor) => copyAccess(path, descriptor, like));
   }
 
   write(chunk: Uint8Array): void {
@@ -169,6 +170,7 @@ export function syncDirectory(path: string): boolean {
 }
 
 function copyAccess(
+  oldPath: string,
   descriptor: number,
   { mode, uid, gid }: Pick<Stats, 'mode' | 'uid' | 'gid'>,
 ): void {
@@ -177,6 +179,12 @@ function copyAccess(
     if (own.uid !== uid || own.gid !== gid) fchownSync(descriptor, uid, gid);
   } catch (cause) {
     throw new Error(`this user may not keep its owner ${uid} and its group ${gid}`, { cause });
+  }
+  // With an ACL, the group's bits are its mask. Without the ACL, they would give the group what only one user had.
+  // Node has no call for ACLs, but the `cp` of GNU has.
+  if (process.platform === 'linux' && (mode & 0o070) !== 0) {
+    const words = ['--attributes-only', '--preserve=mode', '--', oldPath, '/proc/self/fd/3'];
+    spawnSync('cp', words, { stdio: ['ignore', 'ignore', 'ignore', descriptor] });
   }
   // A change of the owner clears some bits of the mode, so this comes second.
   if (own.mode !== mode) fchmodSync(descriptor, mode & 0o7777);

@@ -110,7 +110,7 @@ module.exports = {
     ),
     rule(
       'aws-sdk-only-on-demand',
-      'Only a request to S3 loads the AWS SDK (docs/decisions.md#aws-sdk).',
+      'Only a request to S3 loads the AWS SDK, because it is large.',
       { pathNot: `/store/s3-client[.]ts$|${TEST}` },
       {
         path: 'node_modules/@aws-sdk/|/store/s3-client[.]ts$',

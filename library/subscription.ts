@@ -1,6 +1,9 @@
 /**
  * Keeps a copy of some keys up to date, for a mirror and for settings. It starts over when a watch can't continue, and
  * says when the copy is stale.
+ *
+ * A watch is silent if nothing changes, but also without a majority. So a linearizable read probes the cluster.
+ * Progress notifications would not help: a node answers them alone, and those of an old etcd are not reliable.
  */
 import { performance } from 'node:perf_hooks';
 import { sleepUnlessAborted } from '#runtime/timers/timers.js';

@@ -5,6 +5,8 @@
  * 1. An increment is applied, and its answer is lost.
  * 2. Its retry fails with "no leader was found in time; nothing happened: try again".
  * 3. The outcome becomes `unknown`, but a person follows the text, and counts twice.
+ *
+ * The server's own advice is lost. etcd's texts stay as they are, because its clients compare them.
  */
 
 /** Matches a whole JSON string, or a semicolon outside of one. So put a user's text into a reason with `quoteText`. */

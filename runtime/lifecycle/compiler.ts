@@ -4,7 +4,8 @@ import { setFlagsFromString } from 'node:v8';
 
 /**
  * Lowers V8's threshold for optimising to a quarter. Only Node 20 gains from that, because it lacks the quick optimiser
- * (Maglev). The flag affects the whole process, so a library must not call this function.
+ * (Maglev). Node 24 gains a fifth on a slow host, but loses as much on a quick one. The flag affects the whole process,
+ * so a library must not call this function.
  */
 export function optimiseEarlier(): void {
   if (parseInt(process.versions.node) === 20) setFlagsFromString('--interrupt-budget=16000');

@@ -1,4 +1,10 @@
-/** Keeps long times away from the timers of Node.js (docs/decisions.md, "Long times"). */
+/**
+ * Keeps long times away from the timers of Node.js.
+ *
+ * A timer fires at once if its delay is 25 days or more. So each time is either limited where it enters, as are
+ * settings and the `timeoutMs` of a call, or awaited in steps. A gRPC deadline that no timer can hold counts as no
+ * deadline.
+ */
 
 /** The longest delay of a timer, which is almost 25 days. A timer with a longer delay fires at once. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;

@@ -4,7 +4,7 @@
  *
  * The limit helps behind a link that is about as fast as the clients: without it, the gap there closes late or never.
  * It helps little if the follower's processor is slow, because it follows what the follower has received, not what it
- * has applied. In both cases the clients pay for it (docs/decisions.md#a-follower-that-catches-up).
+ * has applied. In both cases the clients pay for it: they can lose more than half of their rate.
  *
  * The help has limits. A follower gets no help if it is silent, or if the kept log becomes too large. A follower that
  * receives less than half as fast as the clients write does not slow the clients down. A limit that only grew with the

@@ -5,6 +5,8 @@
  * A caller with another incarnation is usually the peer after a restart, whose old connection has not timed out yet. So
  * it is accepted at once, and only an answer to a later dial can show that it is a copy. Until then a copy can do
  * little: it gets no message, because nodes send only on the streams that they have dialled.
+ *
+ * A starting node also dials its own address, and exits if its original answers. A running node never exits for that.
  */
 
 /** What a greeting says about its process. */

@@ -12,6 +12,8 @@
  * 1. The leader applies a put with `prev_kv`, and dies. The shutdown begins.
  * 2. The next leader answers the retry, but without the previous pair.
  * 3. The router refuses the read of that pair, and the put fails although it was applied.
+ *
+ * Without a leader, an accepted call waits until the end of `finishing` before its client tries another proxy.
  */
 import type { MethodName } from '#core/api/methods.js';
 

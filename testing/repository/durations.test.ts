@@ -1,4 +1,4 @@
-/** No duration overflows its field in a message (docs/decisions.md, "Long times"). */
+/** Milliseconds overflow 32 bits after 50 days. So a duration has 64 bits, unless the protocol states a limit. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT, textOf } from './tree.js';

@@ -1,6 +1,6 @@
 /**
  * The stages of CI and of the full run. Each Jest file runs in CI. A program runs there only if it earns its minutes,
- * so a new stage of CI must replace an old one. docs/testing.md has their times.
+ * so a new stage of CI must replace an old one. Each run prints their times.
  */
 
 export interface Stage {

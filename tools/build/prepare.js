@@ -2,6 +2,7 @@
 // repository, and then installs its dist/. The copy looks like a user's new clone, so one rule serves both: a folder
 // without a build gets the files of `npm run package`. A build is never replaced, because a cluster may run from it.
 // npm runs `prepare` of a linked clone at each installation in the project, so that clone gets an ordinary build.
+// The weakness: in a new clone, `npm pack` makes a file that works in a project, but not for install.sh.
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

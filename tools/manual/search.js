@@ -1,4 +1,6 @@
 // Ranks the manual's sections with lunr. TypeDoc's own search finds only whole pages, and knows no stems of words.
+// The index depends on TypeDoc's HTML, so try the search after an upgrade. If it misses an answer, add the reader's
+// words to the heading, to vocabulary.js or to topics.js.
 import lunr from 'lunr';
 import { FILLERS, NOUNS, PHRASES, SYNONYMS } from './vocabulary.js';
 

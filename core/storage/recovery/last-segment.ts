@@ -8,6 +8,9 @@
  * No file shows whether that has happened, so every start makes the copy. Even a last note may be only in the cache,
  * and would be a hole before the next entries. Earlier segments need no copy: a segment begins only after the sync of
  * the previous one has succeeded.
+ *
+ * Truncating the file first could lose acknowledged entries in a crash. `committed.json`, `lock.json`, `keys.txt` and
+ * an undo's journal are written in place: their readers recognise zeros, and no acknowledgement depends on them.
  */
 import { replaceFile } from '../disk/file-operations.js';
 import { diskError, perform, type Steps } from '../disk/steps.js';

@@ -1,4 +1,10 @@
-/** Reads who holds a lock and who waits, by the rule of library/candidate-queue.ts. */
+/**
+ * Reads who holds a lock and who waits, by the rule of library/candidate-queue.ts.
+ *
+ * Locks, elections and registered services all write `NAME/LEASE`. So the dashboard calls such a key a lock only if its
+ * value is empty, as etcd's clients leave it, or names a process, as our library does. An election appears as ordinary
+ * keys, and a service with an empty value as a lock.
+ */
 import { findSubfolder, readDirectKeys } from '#runtime/folders/folders.js';
 import type { Bytes } from './bytes.js';
 import type { Etcd } from './etcd.js';

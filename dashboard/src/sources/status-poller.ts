@@ -1,6 +1,10 @@
 /**
  * Polls the statuses and events of a running cluster, for `LiveSource`. It sends one request at a time, so a slow line
  * skips statuses. It reports the age of an old status, so that the dashboard never shows that as current.
+ *
+ * A stream of statuses would pile up in hidden buffers, and use one of a browser's six connections. The cost is that a
+ * change shows up to a second later. For the same reasons, a watch of the Data view ends when it has reached the
+ * present.
  */
 import { batch } from '@preact/signals';
 import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.js';

@@ -1,6 +1,9 @@
 /**
  * Loads a CommonJS bundle with V8's code cache, because compiling takes a third of a short command. Node's own
  * `enableCompileCache` saves little: it takes the cache before the program runs, when V8 has compiled no function yet.
+ *
+ * Many small modules cost more than one large one, so the command is one script, and the package has its code twice.
+ * The cache is written after the first successful request, so there is none until the owner of the files has made one.
  */
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, statSync } from 'node:fs';

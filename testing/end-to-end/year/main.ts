@@ -1,6 +1,10 @@
 /**
  * `npm run test:long -- year`: a year passes in jumps of both clocks, while one of three nodes is dead. The only care
  * is to follow the advice about the certificates. Exits with 77 if this machine lacks libfaketime.
+ *
+ * The cluster has TLS, users and an archiver. After each jump, a program's mirror, watch and lock, the backups and
+ * `doctor` must work, and keys must expire on their day. This does not find what grows with the work of a year, such as
+ * a slow leak of memory.
  */
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';

@@ -1,4 +1,9 @@
-/** Configures the AWS SDK. Only the first request to S3 loads this file (docs/decisions.md#aws-sdk). */
+/**
+ * Configures the AWS SDK. Only the first request to S3 loads this file.
+ *
+ * The SDK is large, but it knows all of AWS's sources of credentials. Its version is held, because later ones need
+ * Node.js 22. It cannot continue a download, and ignores `HTTPS_PROXY`, so we add retries and proxy agents.
+ */
 import type { Agent } from 'node:http';
 import process from 'node:process';
 import { S3 } from '@aws-sdk/client-s3';

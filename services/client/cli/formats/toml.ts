@@ -1,6 +1,9 @@
 /**
  * Turns TOML 1.1, which includes 1.0, into keys. Nested names are joined with `/`, and a list is one JSON value. This
  * reads the syntax tree, because JavaScript's values would lose the text of `1.10` and the microseconds of a time.
+ *
+ * The parser needs much memory, so the limits for TOML are low. Its version is held, because later ones need Node.js
+ * 20.19.
  */
 import { ParseError, parseTOML, type AST } from 'toml-eslint-parser';
 import { escapeControl } from '#core/text/safe-text.js';

@@ -2,6 +2,8 @@
  * Tells whether a signal has reached the program by itself. Ctrl+C, `kill %1` and systemd signal all our processes, but
  * `kill PID` and Docker signal only this one, and Node does not say who has sent a signal. So a small shell stands
  * beside the program, and reports the signals that it gets. If this process dies, that shell also kills the program.
+ *
+ * The cost is that a signal which must be passed on arrives 50 ms later.
  */
 import { spawn, type ChildProcessByStdio } from 'node:child_process';
 import { constants } from 'node:os';

@@ -1,5 +1,5 @@
 /**
- * Serves watches that have one login with a few streams (docs/decisions.md#shared-watches).
+ * Serves watches that have one login with a few streams.
  * A *watch* is a request of the router, and a *watcher* is its counterpart at etcd.
  *
  * 1. Each watch creates a *live* watcher, which starts "from now on". So etcd checks the rights of each watch.
@@ -7,6 +7,8 @@
  * 3. A watch that needs earlier events reads a *replay* watcher on another stream, until it has caught up. On the live
  *    stream, a watcher that is behind would make etcd drop all progress requests.
  * 4. If its client reads too slowly, the watch leaves its watchers. It starts again when the client has read.
+ *
+ * If the proxy passed each watch on, etcd would send a value of 1 MB to 4,000 watches as 4 GB.
  */
 import { emptyReply, Outcome, type Reply } from '#core/envelope/frames.js';
 import type { WatchCreateRequest } from '#proto/generated/messages.js';

@@ -1,5 +1,5 @@
 // Package main lets etcd's robustness tests judge a cluster, for testing/fault-injection. It imports their traffic and
-// their validation unchanged. docs/testing.md lists how their use differs from that in etcd.
+// their validation unchanged. README.md lists how their use differs from that in etcd.
 //
 //	robustness etcd|kubernetes ENDPOINT,ENDPOINT
 //

@@ -80,9 +80,9 @@ export class OutgoingCalls<Call extends OutgoingCall> {
     );
   }
 
-  /** Whether the limit on requests allows another one, and still leaves `fraction` of the limit free. */
+  /** Whether the limit on requests allows another one, and leaves `fraction` of it free, rounded up. */
   leavesFree(fraction: number): boolean {
-    const limit = Math.ceil(this.#requestsMax * (1 - fraction));
+    const limit = Math.floor(this.#requestsMax * (1 - fraction));
     return limit === 0 || this.unanswered + this.#withdrawn.size < limit;
   }
 

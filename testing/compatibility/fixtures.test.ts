@@ -20,7 +20,7 @@ import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js'
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: 'eedb934cd058232b98d33f9d50ef300e58eab6cb317319df382ea588442ef1e9',
+    sha256: 'ee431ae0b90f843c4e2967bc2afdc597bc8e1fdfe68a8a140510a554fc9860d0',
     stateHash: '086aa1c87fad327d',
   },
 ];

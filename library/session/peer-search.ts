@@ -148,9 +148,7 @@ export class PeerSearch {
     return this.#verdicts.describe(withNodes ? [...endpoints, ...nodes] : endpoints, isObvious);
   }
 
-  /** The first round begins at `preferred`, or else at the first endpoint. */
-  start(preferred: string | null = null): void {
-    this.#preferred ??= preferred;
+  start(): void {
     if (!this.#isWanted) this.#verdicts.forgetHealth();
     this.#isWanted = true;
   }

@@ -87,8 +87,9 @@ export class WriteSession {
    * client does not know how long an unused login lasts. So a keep-alive, which has the same token, is due at once.
    */
   onProgress(now: number): void {
-    const hasLogin = this.caller?.token !== undefined;
-    if (hasLogin && now >= this.#lastSentAt + LOGIN_USE_MS) this.#lastSentAt = -Infinity;
+    // Without an open write, the token may be one that the client has replaced.
+    const needsLogin = this.#awaited.size > 0 && this.caller?.token !== undefined;
+    if (needsLogin && now >= this.#lastSentAt + LOGIN_USE_MS) this.#lastSentAt = -Infinity;
   }
 
   /** Records that the server did not open a session. No session is requested before `retryAt`. */

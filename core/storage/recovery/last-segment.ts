@@ -9,7 +9,7 @@
  * and would be a hole before the next entries. Earlier segments need no copy: a segment begins only after the sync of
  * the previous one has succeeded.
  *
- * Truncating the file first could lose acknowledged entries in a crash. `committed.json`, `lock.json`, `keys.txt` and
+ * Rewriting the old file could lose acknowledged entries in a crash. `committed.json`, `lock.json`, `keys.txt` and
  * an undo's journal are written in place: their readers recognise zeros, and no acknowledgement depends on them.
  */
 import { replaceFile } from '../disk/file-operations.js';

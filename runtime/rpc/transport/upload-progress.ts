@@ -21,7 +21,7 @@ export interface UploadPorts {
   /** The server has read another part of a slow upload. */
   advanced(): void;
   now(): number;
-  /** The clock that measures the line. If it counts only the wait for I/O, a busy process looks like no slow line. */
+  /** Measures the line. If it counts only the wait for I/O, a busy process does not look like a slow line. */
   lineMs(): number;
 }
 

@@ -132,6 +132,14 @@ test('a silent proxy is followed by the next, which is asked first from then on'
   expect(asked).toEqual([PROXY, '127.0.0.1:2380', '127.0.0.1:2380']);
 });
 
+test('a proxy that returns is asked again, while another is frozen', async () => {
+  const frozen = '127.0.0.1:2380';
+  servers.set(frozen, new Promise<ClusterView>(() => undefined)).delete(PROXY);
+  const report = open({ endpoints: [PROXY, frozen], nodes: NODES }).read(TIMEOUT_MS);
+  servers.set(PROXY, viewOf('proxy'));
+  expect(await report).not.toHaveProperty('proxyProblem');
+});
+
 test('a slow proxy is not called dead', async () => {
   servers.set(PROXY, pause(700, viewOf('proxy')));
   expect(await open({ nodes: [ADA] }).read(TIMEOUT_MS)).not.toHaveProperty('proxyProblem');

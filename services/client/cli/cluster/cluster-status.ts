@@ -143,6 +143,7 @@ export class ClusterStatus {
         });
     const reads = askOthers();
     await Promise.any(reads).catch(() => undefined);
+    signal.throwIfAborted();
     // The first answer may name further members.
     const all = Promise.allSettled([...reads, ...askOthers()]);
     await Promise.race([all, pause(OTHER_NODES_WAIT_MS, null, { signal })]);

@@ -5,7 +5,9 @@
  * dials until its timeout. A report must show what such a proxy knows, and must say at once that nothing listens.
  */
 import type { Addresses, Introduction } from '#library/session/addresses.js';
+import { backoffMs } from '#library/session/retry-policy.js';
 import { patienceWithEndpointMs, rotate, Rounds } from '#library/session/rounds.js';
+import { SESSION_DEFAULTS } from '#library/session/session-types.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import { isSelfReport } from '../doctor/membership.js';
 
@@ -36,7 +38,6 @@ export function askEndpoints(
   let settle: (answer: StatusAnswer | null) => void;
   const answer = new Promise<StatusAnswer | null>((resolve) => (settle = resolve));
 
-  const open = (): string[] => addresses.endpoints.filter((each) => !errors.has(each));
   const dial = async (id: number, address: string): Promise<void> => {
     const request = new AbortController();
     requests.set(id, request);
@@ -60,23 +61,23 @@ export function askEndpoints(
   const rounds = new Rounds(
     { ports, seed: 0, ids: { last: 0 } },
     {
-      order: () => rotate(open(), Math.max(0, open().indexOf(preferred))),
+      order: () => rotate(addresses.endpoints, Math.max(0, addresses.endpoints.indexOf(preferred))),
       beginsAt: () => -Infinity,
-      pauseMs: () => 0,
+      pauseMs: (count) => backoffMs(SESSION_DEFAULTS, count - 1),
       patienceMs: (silentDials) => patienceWithEndpointMs(addresses, silentDials, false),
     },
   );
 
   function advance(): void {
     rounds.tick(performance.now());
-    rounds.keepOnly(open(), performance.now());
+    rounds.keepOnly(addresses.endpoints, performance.now());
     rounds.advance(performance.now());
     schedule();
   }
 
   function schedule(): void {
     clearTimeout(timer);
-    if (open().length === 0) settle(null);
+    if (addresses.endpoints.every((each) => errors.has(each))) settle(null);
     else timer = setTimeout(advance, Math.max(0, rounds.dueAt - performance.now()));
   }
 

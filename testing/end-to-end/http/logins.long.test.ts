@@ -147,42 +147,52 @@ test('a long poll shares no answer with another user, and ends with its right', 
   expect((await Promise.all(polls)).map(({ status }) => status)).toEqual([200, 403]);
 });
 
-test('polls share by their password, and one whose password or right has ended gets nothing', async () => {
-  const { endpoint, cluster, connect } = await sharedCluster(WITH_USERS);
-  const { auth } = await connect(undefined, { user: ROOT });
-  await auth.addUser('sharer', 'old');
-  await auth.grantRole('sharer', READER.name);
-  await untilWatches(cluster, 0);
-  const poll = async (password: string, host: number, tag = '"0"') =>
-    httpClient(endpoint, basic({ name: 'sharer', password }))('GET kv/app/shared?wait=1m', {
-      headers: { 'if-none-match': tag },
-      localAddress: `127.0.0.${host}`,
+test.each(HTTP_VERSIONS)(
+  'over %s, polls share by their password, and one whose password or right has ended gets nothing',
+  async (version) => {
+    const { endpoint, cluster, connect } = await sharedCluster(WITH_USERS);
+    const { auth } = await connect(undefined, { user: ROOT });
+    const name = `sharer-${HTTP_VERSIONS.indexOf(version)}`;
+    await auth.addUser(name, 'old');
+    await auth.grantRole(name, READER.name);
+    await untilWatches(cluster, 0);
+    const poll = async (password: string, host: number, tag = '"0"') =>
+      httpClient(
+        endpoint,
+        basic({ name, password }),
+        version,
+      )(`GET kv/app/${name}?wait=1m`, {
+        headers: { 'if-none-match': tag },
+        localAddress: `127.0.0.${host}`,
+      });
+
+    const logins = await metric(cluster, LOGINS);
+    const old = [poll('old', 2), poll('old', 3)];
+    await until(
+      'both have logged in',
+      async () => (await metric(cluster, LOGINS_DONE)) === logins + 2,
+    );
+    await untilWatches(cluster, 1);
+    await auth.setPassword(name, 'new');
+    const renewed = [poll('new', 4), poll('new', 5)];
+    const { tag } = await httpClient(endpoint, basic(ADA))(`PUT kv/app/${name}`, {
+      body: 'secret',
     });
+    expect(await Promise.all([...old, ...renewed])).toMatchObject([
+      { status: 401 },
+      { status: 401 },
+      { text: 'secret' },
+      { text: 'secret' },
+    ]);
 
-  const logins = await metric(cluster, LOGINS);
-  const old = [poll('old', 2), poll('old', 3)];
-  await until(
-    'both have logged in',
-    async () => (await metric(cluster, LOGINS_DONE)) === logins + 2,
-  );
-  await untilWatches(cluster, 1);
-  await auth.setPassword('sharer', 'new');
-  const renewed = [poll('new', 4), poll('new', 5)];
-  const { tag } = await httpClient(endpoint, basic(ADA))('PUT kv/app/shared', { body: 'secret' });
-  expect(await Promise.all([...old, ...renewed])).toMatchObject([
-    { status: 401 },
-    { status: 401 },
-    { text: 'secret' },
-    { text: 'secret' },
-  ]);
-
-  // No key changes from here on.
-  await untilWatches(cluster, 0);
-  const waiting = [poll('new', 4, tag), poll('new', 5, tag)];
-  await untilWatches(cluster, 1);
-  await auth.revokeRole('sharer', READER.name);
-  expect(await Promise.all(waiting)).toMatchObject([{ status: 403 }, { status: 403 }]);
-});
+    // No key changes from here on.
+    await untilWatches(cluster, 0);
+    const waiting = [poll('new', 4, tag), poll('new', 5, tag)];
+    await untilWatches(cluster, 1);
+    await auth.revokeRole(name, READER.name);
+    expect(await Promise.all(waiting)).toMatchObject([{ status: 403 }, { status: 403 }]);
+  },
+);
 
 needsEtcd('in front of etcd', () => {
   test('etcd checks the password', async () => {

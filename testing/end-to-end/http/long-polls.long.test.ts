@@ -1,6 +1,6 @@
 /** Long polls of plain HTTP, and what its clients see of failures. */
 import { connect, constants } from 'node:http2';
-import { HTTP_VERSIONS } from '#runtime/rpc/server/testing/http-client.js';
+import { HTTP_VERSIONS, type HttpVersion } from '#runtime/rpc/server/testing/http-client.js';
 import { wipe } from '../processes.js';
 import { afterTest, followersOf, leaderOf, ownCluster, sharedCluster, until } from '../fixture.js';
 import {
@@ -15,9 +15,9 @@ import {
 
 const OPTIONS = { environment: { QUEUE_TIMEOUT: '3s' } };
 
-async function start() {
+async function start(version?: HttpVersion) {
   const fixture = await sharedCluster(OPTIONS);
-  const http = httpClient(fixture.endpoint);
+  const http = httpClient(fixture.endpoint, {}, version);
   await untilWatches(fixture.cluster, 0);
   return { ...fixture, http, key: `kv/${fixture.prefix}key`, all: `prefix/${fixture.prefix}` };
 }
@@ -30,47 +30,52 @@ const poll = (
   signal = new AbortController().signal,
 ) => http(`GET ${path}?wait=${wait}`, { headers: { 'if-none-match': tag }, signal });
 
-test('a poll sees a creation, a change, an expiry, and what happened before it', async () => {
-  const { http, key, all, cluster } = await start();
-  const tags = async () => [(await http(`GET ${key}`)).tag, (await http(`GET ${all}`)).tag];
-  const pollBoth = async ([ofKey = '', ofAll = '']: string[]) =>
-    (await Promise.all([poll(http, key, ofKey), poll(http, all, ofAll)])).map(({ status, text }) =>
-      status === 404 ? 'missing' : text.replace(/".*":/, ''),
-    );
+test.each(HTTP_VERSIONS)(
+  'over %s, a poll sees a creation, a change, an expiry, and what happened before it',
+  async (version) => {
+    const { http, key, all, cluster } = await start(version);
+    const tags = async () => [(await http(`GET ${key}`)).tag, (await http(`GET ${all}`)).tag];
+    const pollBoth = async ([ofKey = '', ofAll = '']: string[]) =>
+      (await Promise.all([poll(http, key, ofKey), poll(http, all, ofAll)])).map(
+        ({ status, text }) => (status === 404 ? 'missing' : text.replace(/".*":/, '')),
+      );
 
-  for (const [line, body, expected] of [
-    [`PUT ${key}`, 'new', ['new', '{"new"}\n']],
-    [`PUT ${key}`, 'new', ['new', '{"new"}\n']],
-    [`POST ${key}?ttl=1ms`, '', ['missing', '{}\n']],
-  ] as const) {
-    const before = await tags();
-    const waiting = pollBoth(before);
-    await untilWatches(cluster, 2);
-    await http(line, { body });
-    expect(await waiting).toEqual(expected);
-    expect(await pollBoth(before)).toEqual(expected);
-    await untilWatches(cluster, 0);
-  }
-});
+    for (const [line, body, expected] of [
+      [`PUT ${key}`, 'new', ['new', '{"new"}\n']],
+      [`PUT ${key}`, 'new', ['new', '{"new"}\n']],
+      [`POST ${key}?ttl=1ms`, '', ['missing', '{}\n']],
+    ] as const) {
+      const before = await tags();
+      const waiting = pollBoth(before);
+      await untilWatches(cluster, 2);
+      await http(line, { body });
+      expect(await waiting).toEqual(expected);
+      expect(await pollBoth(before)).toEqual(expected);
+      await untilWatches(cluster, 0);
+    }
+  },
+);
 
-test('without a change of its own keys, a poll ends with 304 after its time', async () => {
-  const { http, key, all, prefix } = await start();
-  const { tag } = await http(`GET ${all}`);
-  const startedAt = performance.now();
-  const polls = Promise.all([poll(http, key, '"0"', '300ms'), poll(http, all, tag, '300ms')]);
-  await http(`PUT kv/other-${prefix}`);
-  expect(await polls).toMatchObject([
-    { status: 304, tag: '"0"' },
-    { status: 304, tag },
-  ]);
-  expect(performance.now() - startedAt).toBeGreaterThanOrEqual(300);
-});
+test.each(HTTP_VERSIONS)(
+  'over %s, without a change of its own keys, a poll ends with 304 after its time',
+  async (version) => {
+    const { http, key, all, prefix } = await start(version);
+    const { tag } = await http(`GET ${all}`);
+    const startedAt = performance.now();
+    const polls = Promise.all([poll(http, key, '"0"', '300ms'), poll(http, all, tag, '300ms')]);
+    await http(`PUT kv/other-${prefix}`);
+    expect(await polls).toMatchObject([
+      { status: 304, tag: '"0"' },
+      { status: 304, tag },
+    ]);
+    expect(performance.now() - startedAt).toBeGreaterThanOrEqual(300);
+  },
+);
 
 test.each(HTTP_VERSIONS)(
   'over %s, equal polls of many addresses share one read and one watch',
   async (version) => {
-    const { key, all, cluster, endpoint } = await start();
-    const http = httpClient(endpoint, {}, version);
+    const { http, key, all, cluster } = await start(version);
     const value = 'x'.repeat(200_000);
     await http(`PUT ${key}`, { body: value });
     const { tag } = await http(`GET ${all}`);
@@ -117,50 +122,56 @@ test.each([
   expect(await received(/\r\n\r\n/)).toMatch(`HTTP/1.1 ${status}`);
 });
 
-test('a failover fails no request, counts each once, and keeps the polls', async () => {
-  const { http, key, cluster } = await start();
-  const polls = [1, 2].map((each) => poll(http, `${key}/${each}`, '"0"'));
-  await untilWatches(cluster, 2);
-  const sums: number[] = [];
-  let isOver = false;
-  const count = async (): Promise<void> => {
-    while (!isOver) sums.push(Number((await http(`POST ${key}?add=1`)).text));
-  };
-  const counting = Promise.all([count(), count(), count(), count()]);
-  // Each node dies once, also those with the watches.
-  for (const name of [await leaderOf(cluster), ...(await followersOf(cluster))]) {
-    const before = sums.length;
-    await cluster.kill(name);
-    await until('the writes go on', () => sums.length > before + 20);
-    await cluster.start(name);
-    await cluster.waitUntilReady();
-  }
-  isOver = true;
-  await counting;
-  expect(sums.sort((a, b) => a - b)).toEqual(sums.map((_, at) => at + 1));
+test.each(HTTP_VERSIONS)(
+  'over %s, a failover fails no request, counts each once, and keeps the polls',
+  async (version) => {
+    const { http, key, cluster } = await start(version);
+    const polls = [1, 2].map((each) => poll(http, `${key}/${each}`, '"0"'));
+    await untilWatches(cluster, 2);
+    const sums: number[] = [];
+    let isOver = false;
+    const count = async (): Promise<void> => {
+      while (!isOver) sums.push(Number((await http(`POST ${key}?add=1`)).text));
+    };
+    const counting = Promise.all([count(), count(), count(), count()]);
+    // Each node dies once, also those with the watches.
+    for (const name of [await leaderOf(cluster), ...(await followersOf(cluster))]) {
+      const before = sums.length;
+      await cluster.kill(name);
+      await until('the writes go on', () => sums.length > before + 20);
+      await cluster.start(name);
+      await cluster.waitUntilReady();
+    }
+    isOver = true;
+    await counting;
+    expect(sums.sort((a, b) => a - b)).toEqual(sums.map((_, at) => at + 1));
 
-  for (const each of [1, 2]) await http(`PUT ${key}/${each}`, { body: 'there' });
-  expect(await Promise.all(polls)).toMatchObject([{ text: 'there' }, { text: 'there' }]);
-});
+    for (const each of [1, 2]) await http(`PUT ${key}/${each}`, { body: 'there' });
+    expect(await Promise.all(polls)).toMatchObject([{ text: 'there' }, { text: 'there' }]);
+  },
+);
 
-test('a stopping proxy answers its polls, and their tags hold after its start', async () => {
-  const { http, key, all, cluster } = await start();
-  await http(`PUT ${key}`);
-  const { tag } = await http(`GET ${all}`);
-  const polls = Promise.all([poll(http, `${key}-missing`, '"0"'), poll(http, all, tag)]);
-  await untilWatches(cluster, 2);
-  await cluster.stop('proxy');
-  expect(await polls).toMatchObject([{ status: 304 }, { status: 304, tag }]);
+test.each(HTTP_VERSIONS)(
+  'over %s, a stopping proxy answers its polls, and their tags hold after its start',
+  async (version) => {
+    const { http, key, all, cluster } = await start(version);
+    await http(`PUT ${key}`);
+    const { tag } = await http(`GET ${all}`);
+    const polls = Promise.all([poll(http, `${key}-missing`, '"0"'), poll(http, all, tag)]);
+    await untilWatches(cluster, 2);
+    await cluster.stop('proxy');
+    expect(await polls).toMatchObject([{ status: 304 }, { status: 304, tag }]);
 
-  await cluster.start('proxy');
-  await until('the proxy listens', () =>
-    http('GET openapi.json').then(
-      () => true,
-      () => false,
-    ),
-  );
-  expect((await poll(http, all, tag, '10ms')).status).toBe(304);
-});
+    await cluster.start('proxy');
+    await until('the proxy listens', () =>
+      http('GET openapi.json').then(
+        () => true,
+        () => false,
+      ),
+    );
+    expect((await poll(http, all, tag, '10ms')).status).toBe(304);
+  },
+);
 
 test('without a majority, only a request that did nothing gets a status that clients repeat', async () => {
   const { http, key, cluster } = await ownCluster({

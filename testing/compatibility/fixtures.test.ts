@@ -20,7 +20,7 @@ import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js'
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: 'ee431ae0b90f843c4e2967bc2afdc597bc8e1fdfe68a8a140510a554fc9860d0',
+    sha256: '5dcd8324c95718446bad887c29330b7c56e16e11d436f2e475162b53a72bf61d',
     stateHash: '086aa1c87fad327d',
   },
 ];

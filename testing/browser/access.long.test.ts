@@ -12,8 +12,9 @@ import { needs } from '../jest/needs.js';
 import { shows, valueOf } from './data-page.js';
 import { expectBrowsing, expectRightsEnforced } from './data-steps.js';
 import { HAS_NGINX, PUBLIC_NAME, startNginx, type Nginx } from './nginx.js';
-import { fullSizeTest, live, needsChromium, open, ownSite } from './site.js';
+import { live, needsChromium, open, ownSite } from './site.js';
 import type { WatchedPage } from './watched-page.js';
+import { fullSizeTest } from '../jest/size.js';
 
 const [FIRST, SECOND] = ['the-first-token-of-the-proxy', 'the-second-token-of-the-proxy'];
 

@@ -1,11 +1,11 @@
 /** The data browser, in front of Relevo's own nodes. */
 import { until } from '../end-to-end/temporary.js';
-import { IS_FULL_SIZE } from '../jest/size.js';
+import { fullSizeTest, IS_FULL_SIZE } from '../jest/size.js';
 import { openData, otherClient, shows, valueOf } from './data-page.js';
 import { fill, KUBERNETES } from './data-sets.js';
 import { expectBrowsing, expectRightsEnforced } from './data-steps.js';
 import { keepsADeadline } from './editor-steps.js';
-import { fullSizeTest, needsChromium, ownSite, sharedSite } from './site.js';
+import { needsChromium, ownSite, sharedSite } from './site.js';
 import { hidesValuesInLogsAndFiles, readsOnlyVisibleValues } from './team-steps.js';
 
 const MIB = 1_024 * 1_024;

@@ -4,9 +4,9 @@ import process from 'node:process';
 import type { Locator } from 'playwright-core';
 import { Relevo } from '#library/index.js';
 import { untilLive } from '../end-to-end/fixture.js';
-import { IS_FULL_SIZE } from '../jest/size.js';
+import { fullSizeTest, IS_FULL_SIZE } from '../jest/size.js';
 import { fill, KUBERNETES, LESSON_KEYS, SERVICES } from './data-sets.js';
-import { fullSizeTest, live, needsChromium, ownSite, playground, sharedSite } from './site.js';
+import { live, needsChromium, ownSite, playground, sharedSite } from './site.js';
 import type { WatchedPage } from './watched-page.js';
 
 const LABEL_PX_MIN = 12;

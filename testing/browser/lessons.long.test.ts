@@ -6,9 +6,9 @@ import type { Route } from 'playwright-core';
 import { COURSE, DEEPER_LESSONS, LANGUAGES, listRuns } from '#simulator/scenarios/index.js';
 import { parseLesson, readScenario } from '#tools/scenarios/files.js';
 import { temporaryDirectory, until } from '../end-to-end/fixture.js';
-import { IS_FULL_SIZE } from '../jest/size.js';
+import { fullSizeTest, IS_FULL_SIZE } from '../jest/size.js';
 import { ROOT } from '../repository/tree.js';
-import { fullSizeTest, live, needsChromium, open, sharedSite } from './site.js';
+import { live, needsChromium, open, sharedSite } from './site.js';
 import type { WatchedPage } from './watched-page.js';
 
 /** Runs in the browser. Collects the red labels that the proxy's card shows at any time. */

@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Relevo } from '#library/index.js';
 import { until } from '../end-to-end/fixture.js';
-import { IS_FULL_SIZE } from '../jest/size.js';
+import { fullSizeTest, IS_FULL_SIZE } from '../jest/size.js';
 import { findImpossible, type DrawnNode } from './impossible-pictures.js';
 import { findDisagreements, watchReplay } from './replayed-scenes.js';
-import { fullSizeTest, live, needsChromium, open, ownSite, sharedSite } from './site.js';
+import { live, needsChromium, open, ownSite, sharedSite } from './site.js';
 import type { WatchedPage } from './watched-page.js';
 
 const CONTROLS_MAX = 25;

@@ -2,8 +2,9 @@
 import { rulesOf } from '#simulator/mutants/rules.js';
 import { decodeScript, Playground } from '#simulator/playground/index.js';
 import { until } from '../end-to-end/fixture.js';
-import { fullSizeTest, live, needsChromium, open, playground, sharedSite } from './site.js';
+import { live, needsChromium, open, playground, sharedSite } from './site.js';
 import type { WatchedPage } from './watched-page.js';
+import { fullSizeTest } from '../jest/size.js';
 
 /** The scope of the playground's worker, for a function that runs there. */
 declare const self: { postMessage: (message: { type: string }) => void };

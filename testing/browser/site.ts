@@ -5,7 +5,6 @@ import { ControlSocket, type Cluster } from '#tools/cluster/index.js';
 import { afterTest, ownCluster, sharedCluster, type Fixture } from '../end-to-end/fixture.js';
 import type { TemporaryOptions } from '../end-to-end/temporary.js';
 import { needs } from '../jest/needs.js';
-import { IS_FULL_SIZE } from '../jest/size.js';
 import { ROOT } from '../repository/tree.js';
 import { CHROMIUM, launch } from './browser.js';
 import { WatchedPage } from './watched-page.js';
@@ -25,14 +24,6 @@ export const needsChromium = needs(
   'chromium-headless-shell, or CHROMIUM_PATH',
   CHROMIUM !== undefined,
 );
-
-/**
- * A test that only `npm run test:long` runs. Each open page costs seconds, so CI has time for one or two
- * tests of each subject.
- */
-export function fullSizeTest(title: string, body: () => Promise<void>, timeoutMs = 300_000): void {
-  if (IS_FULL_SIZE) test(title, body, timeoutMs);
-}
 
 let browser: Browser | undefined;
 let sharedControl: ControlSocket | undefined;

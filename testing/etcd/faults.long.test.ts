@@ -24,7 +24,7 @@ import {
 import { afterTest, until } from '../end-to-end/fixture.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
 import { SEED } from '../jest/seed.js';
-import { sized } from '../jest/size.js';
+import { fullSizeTest, sized } from '../jest/size.js';
 import { Connection } from './connection.js';
 import { leaderAmong, metricsAt } from './metrics.js';
 
@@ -135,7 +135,8 @@ class Writes {
  */
 describe('the library under faults', () =>
   needsEtcd(`in front of etcd ${ETCD_VERSION}`, () => {
-    test(
+    // In CI, the stage each-fault-over-etcd has these faults.
+    fullSizeTest(
       'no write is lost or applied twice, and only a dead proxy makes an outcome unknown',
       async () => {
         const { etcd, BACKEND_USER, connect, callAsRoot } = await etcdWithUsers();

@@ -13,6 +13,15 @@ if (!(FACTOR > 0 && FACTOR < Infinity)) throw new RangeError('TEST_SIZE must be 
 /** True in `npm run test:long`, where a test may take many minutes. */
 export const IS_FULL_SIZE = FACTOR > 1;
 
+/** A test that only `npm run test:long` runs, because it is slow, and CI has another test of its subject. */
+export function fullSizeTest(
+  title: string,
+  body: () => Promise<void> | void,
+  timeoutMs = 300_000,
+): void {
+  if (IS_FULL_SIZE) test(title, async () => body(), timeoutMs);
+}
+
 /** `count`: the number of runs, seeds or keys at size 1. `least`: what the assertions of the test need. */
 export function sized(count: number, least = 1): number {
   return Math.max(least, Math.ceil(count * FACTOR));

@@ -1,4 +1,5 @@
 /** The simulator finds each mutant of edits/, and names the rule that it breaks. */
+import { inspect } from 'node:util';
 import { STORAGE_EDITS } from './edits/storage.js';
 import { NODE_EDITS } from './edits/node.js';
 import { PROXY_EDITS } from './edits/proxy.js';
@@ -54,7 +55,16 @@ async function find(edit: Edit): Promise<number> {
   throw new Error([`no report of ${SEEDS_MAX} seeds says "${edit.symptom}"`, ...others].join('\n'));
 }
 
+/** Many mutants show in the same world, which needs only one run with the right code. */
+const controls = new Map<string, string | null>();
+
+async function control(seed: number, course: Edit['course']): Promise<string | null> {
+  const world = `${seed} ${inspect(course, { depth: null })}`;
+  if (!controls.has(world)) controls.set(world, await violationOf(seed, course));
+  return controls.get(world) ?? null;
+}
+
 test.each(EDITS.flat())('$name: a seed fails, and passes with the right code', async (edit) => {
   expect(edit.symptom).not.toBe('');
-  expect(await violationOf(await find(edit), edit.course)).toBeNull();
+  expect(await control(await find(edit), edit.course)).toBeNull();
 });

@@ -18,6 +18,7 @@ import { join } from 'node:path';
 import { describeOldCode } from '#tools/cluster/old-code.js';
 import { copyRepository, npm } from '../end-to-end/releases/package.js';
 import { packageJson, repositoryFiles, ROOT, runNode, textOf } from './tree.js';
+import { fullSizeTest } from '../jest/size.js';
 
 const VOTER = 'core/raft/voter.ts';
 const BUILT = {
@@ -151,7 +152,8 @@ test('the entries of the repository declare each name of the library', () => {
   }
 });
 
-test(
+// In CI, installation.long builds a git URL.
+fullSizeTest(
   'a clone without a build cannot be published, and npm pack builds it, as pnpm and Yarn need',
   () => {
     const fresh = copyRepository(repositoryFiles());

@@ -29,8 +29,16 @@ const NEWEST_ETCD = 'results/etcd-clients/go/bin/etcd';
 /** The stage `kubernetes` builds it. */
 const API_SERVER = 'results/kubernetes/kube-apiserver';
 
-/** The long tests in these folders only compute. Those of the simulator's command have time limits. */
-const COMPUTING = '(^|/)(simulator(?!/cluster/cli)|testing/(mutation|power-cuts))/';
+/** These long tests start no cluster, and have no time limits, unlike those of the simulator's command. */
+const COMPUTING = `(^|/)(${[
+  'simulator(?!/cluster/cli)/',
+  'testing/(mutation|power-cuts|fuzz)/',
+  'testing/aws/(bootstrap|install|upgrade)',
+  'testing/repository/(coverage|generated|lint)',
+  'testing/(browser/lesson-steps|compatibility/interfaces|stages/stages)',
+  'tools/(scenarios/|exercises/solutions/solutions)',
+  'services/client/cli/formats/',
+].join('|')})`;
 /** It needs npm's registry. */
 const INSTALL_TEST = 'releases/installation.long';
 const OTHER_LONG_TESTS = `.long.test.ts --testPathIgnorePatterns '${COMPUTING}|${INSTALL_TEST}'`;

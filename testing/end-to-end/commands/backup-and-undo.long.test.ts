@@ -12,7 +12,7 @@ import { SnapshotResponse } from '#proto/generated/messages.js';
 import { ExitCode } from '#services/client/cli/index.js';
 import { hasCode, Relevo } from '#library/index.js';
 import type { Cluster } from '#tools/cluster/index.js';
-import { sized } from '../../jest/size.js';
+import { IS_FULL_SIZE, sized } from '../../jest/size.js';
 import { needsEtcd, proxyBefore, sharedEtcd } from '../etcd-fixture.js';
 import {
   afterTest,
@@ -370,12 +370,14 @@ describe("a large undo on Relevo's nodes", () => {
   defineLargeUndo('Relevo', async () => (await emptyCluster()).endpoint);
 });
 
-needsEtcd('a large undo in front of etcd', () => {
-  defineLargeUndo(
-    'etcd',
-    async () => (await proxyBefore(await sharedEtcd({ members: 1 }))).endpoint,
-  );
-});
+// In CI, archive.long has an undo in front of etcd.
+if (IS_FULL_SIZE)
+  needsEtcd('a large undo in front of etcd', () => {
+    defineLargeUndo(
+      'etcd',
+      async () => (await proxyBefore(await sharedEtcd({ members: 1 }))).endpoint,
+    );
+  });
 
 describe('near the quota', () => {
   /** 90 % of the quota. */

@@ -18,6 +18,7 @@ import {
   type Answered,
 } from '../fixture.js';
 import { changeSettings, wipe } from '../processes.js';
+import { fullSizeTest } from '../../jest/size.js';
 
 /** Members that change while the cluster runs, with the commands that an operator types. */
 describe('members', () => {
@@ -154,26 +155,30 @@ describe('members', () => {
     expect({ others, isEqual: equal !== null }).toEqual({ others: {}, isEqual: true });
   });
 
-  test('five nodes may lose two; a voter that has missed a replacement or an addition follows the new member', async () => {
-    const fixture = await ownCluster({ nodes: 5, environment: { QUIET_SNAPSHOT: '1s' } });
-    ({ cluster } = fixture);
-    const [away, replaced] = [cluster.node('bob'), cluster.node('cy')];
-    await (await fixture.connect()).put('key', 'value');
-    await waitForEqualFiles(cluster.nodes, ['key'], 20_000);
-    await cluster.kill(away.name);
-    await wipeAndReplace(replaced);
-    await returnsTo(replaced, away);
+  // In CI, the simulator has these changes.
+  fullSizeTest(
+    'five nodes may lose two; a voter that has missed a replacement or an addition follows the new member',
+    async () => {
+      const fixture = await ownCluster({ nodes: 5, environment: { QUIET_SNAPSHOT: '1s' } });
+      ({ cluster } = fixture);
+      const [away, replaced] = [cluster.node('bob'), cluster.node('cy')];
+      await (await fixture.connect()).put('key', 'value');
+      await waitForEqualFiles(cluster.nodes, ['key'], 20_000);
+      await cluster.kill(away.name);
+      await wipeAndReplace(replaced);
+      await returnsTo(replaced, away);
 
-    await cluster.kill(away.name);
-    const added = await cluster.addNode();
-    const { status, out } = await member('add', added.name, added.address);
-    expect(status).toBe(0);
-    // The name is known before the node has started.
-    expect(out).toContain(`${added.id}\t${added.name}\tlearner`);
-    await cluster.start(added.name);
-    expect(await member('promote', String(added.id))).toMatchObject({ status: 0 });
-    await returnsTo(added, away);
-  });
+      await cluster.kill(away.name);
+      const added = await cluster.addNode();
+      const { status, out } = await member('add', added.name, added.address);
+      expect(status).toBe(0);
+      // The name is known before the node has started.
+      expect(out).toContain(`${added.id}\t${added.name}\tlearner`);
+      await cluster.start(added.name);
+      expect(await member('promote', String(added.id))).toMatchObject({ status: 0 });
+      await returnsTo(added, away);
+    },
+  );
 
   test('a node that was added again under a new id joins by each of the two printed remedies', async () => {
     ({ cluster } = await ownCluster({}));

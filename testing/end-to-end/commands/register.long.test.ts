@@ -16,6 +16,7 @@ import {
   until,
 } from '../fixture.js';
 import { startCommand, writeReporter } from './programs.js';
+import { fullSizeTest } from '../../jest/size.js';
 
 const untilValue = (client: Relevo, value: string | undefined) =>
   until(`the key is ${value}`, async () => (await client.get('k'))?.text === value);
@@ -33,7 +34,8 @@ describe('the library', () => {
     expect([await other.get('k'), await other.lease.list()]).toEqual([null, []]);
   });
 
-  test('follows its check, which may throw or hang', async () => {
+  // In CI, the command follows a check.
+  fullSizeTest('follows its check, which may throw or hang', async () => {
     const client = await (await emptyCluster(ONE_NODE)).connect();
     let check = (): boolean | Promise<boolean> => false;
     const registration = await client.register('k', 'v', { check: () => check() });

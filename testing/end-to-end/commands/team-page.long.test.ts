@@ -20,6 +20,7 @@ import {
 } from '../fixture.js';
 import { wipe } from '../processes.js';
 import { portsOfCluster } from '../temporary.js';
+import { fullSizeTest } from '../../jest/size.js';
 
 const PAGE = textOf('docs/settings-for-programs.md');
 const canRun = hasProgram('gunicorn') && 'typescript' in process.features;
@@ -73,56 +74,67 @@ async function restoreFrom(file: string, fixture: Fixture): Promise<void> {
 }
 
 needs('gunicorn, and a Node that runs TypeScript', canRun)('the page', () => {
-  test('three services follow 100 changes through faults, and outlive a wrong value', async () => {
-    const fixture = await ownCluster({});
-    const { cluster } = fixture;
-    const start = openProject(fixture);
-    expect(await start(commandsOf('Staging and production').join('\n')).ended).toMatchObject({
-      exitCode: 0,
-    });
-    const shop = start('node shop.mts');
-    const mail = start(
-      commandsOf('Environment variables for any program').join().replace(' -- ', ' --trial 2s -- '),
-    );
-    const services = [shop, mail, start(commandsOf('Files and shell scripts').join())];
-    const allShow = (line: string) =>
-      until(`all show ${line}`, () => services.every(({ seen }) => seen.out.endsWith(`${line}\n`)));
-    await allShow('db.example 5432 false');
+  // In CI, run.long and rollout.long have these faults.
+  fullSizeTest(
+    'three services follow 100 changes through faults, and outlive a wrong value',
+    async () => {
+      const fixture = await ownCluster({});
+      const { cluster } = fixture;
+      const start = openProject(fixture);
+      expect(await start(commandsOf('Staging and production').join('\n')).ended).toMatchObject({
+        exitCode: 0,
+      });
+      const shop = start('node shop.mts');
+      const mail = start(
+        commandsOf('Environment variables for any program')
+          .join()
+          .replace(' -- ', ' --trial 2s -- '),
+      );
+      const services = [shop, mail, start(commandsOf('Files and shell scripts').join())];
+      const allShow = (line: string) =>
+        until(`all show ${line}`, () =>
+          services.every(({ seen }) => seen.out.endsWith(`${line}\n`)),
+        );
+      await allShow('db.example 5432 false');
 
-    const client = await fixture.connect();
-    const backup = join(fixture.directory, 'backup');
-    for (let n = 1; n <= 100; n++) {
-      const values = Object.entries({ 'base/db/port': `${n}`, 'production/db/host': `h${n}` });
-      await client.txn({ success: values.map(([key, value]) => ({ kind: 'put', key, value })) });
-      if (n === 20) await cluster.kill(await leaderOf(cluster));
-      if (n === 40) await cluster.kill('proxy');
-      if (n === 60) {
-        await allShow('h60 60 false');
-        await cluster.start('proxy');
-        await outputOf(fixture.relevo('backup', backup));
+      const client = await fixture.connect();
+      const backup = join(fixture.directory, 'backup');
+      for (let n = 1; n <= 100; n++) {
+        const values = Object.entries({ 'base/db/port': `${n}`, 'production/db/host': `h${n}` });
+        await client.txn({ success: values.map(([key, value]) => ({ kind: 'put', key, value })) });
+        if (n === 20) await cluster.kill(await leaderOf(cluster));
+        if (n === 40) await cluster.kill('proxy');
+        if (n === 60) {
+          await allShow('h60 60 false');
+          await cluster.start('proxy');
+          await outputOf(fixture.relevo('backup', backup));
+        }
+        if (n === 80) {
+          await restoreFrom(backup, fixture);
+          await client.get('base/db/port');
+        }
       }
-      if (n === 80) {
-        await restoreFrom(backup, fixture);
-        await client.get('base/db/port');
-      }
-    }
-    await allShow('h100 100 false');
-    const lines = services.flatMap(({ seen }) => seen.out.trim().split('\n').slice(1));
-    expect(lines.filter((line) => !/^h(\d+) \1 false$/.test(line))).toEqual([]);
+      await allShow('h100 100 false');
+      const lines = services.flatMap(({ seen }) => seen.out.trim().split('\n').slice(1));
+      expect(lines.filter((line) => !/^h(\d+) \1 false$/.test(line))).toEqual([]);
 
-    const cache = join(fixture.directory, 'mail.cache');
-    await until(
-      'they are good',
-      () => existsSync(cache) && readFileSync(cache, 'utf8').includes('h100'),
-    );
-    await client.put('base/db/port', '');
-    await until('the schema refuses it', () =>
-      shop.seen.err.includes('"base/db/port" does not fit'),
-    );
-    await until('Python falls back', () => mail.seen.out.endsWith('h100  false\nh100 100 false\n'));
-    expect(shop.seen.out).toMatch(/h100 100 false\n$/);
-    expect(services.map(({ ended }) => ended.exitCode)).toEqual([null, null, null]);
-  }, 180_000);
+      const cache = join(fixture.directory, 'mail.cache');
+      await until(
+        'they are good',
+        () => existsSync(cache) && readFileSync(cache, 'utf8').includes('h100'),
+      );
+      await client.put('base/db/port', '');
+      await until('the schema refuses it', () =>
+        shop.seen.err.includes('"base/db/port" does not fit'),
+      );
+      await until('Python falls back', () =>
+        mail.seen.out.endsWith('h100  false\nh100 100 false\n'),
+      );
+      expect(shop.seen.out).toMatch(/h100 100 false\n$/);
+      expect(services.map(({ ended }) => ended.exitCode)).toEqual([null, null, null]);
+    },
+    180_000,
+  );
 
   test('the shop is announced, and the pipeline waits for its settings', async () => {
     const fixture = await emptyCluster(ONE_NODE);

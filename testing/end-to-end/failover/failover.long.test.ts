@@ -51,6 +51,7 @@ import {
 import { changeSettings, logOf } from '../processes.js';
 import { startService } from '../service.js';
 import { NO_PROBLEMS, problemsOf, readAtEachFollower, startLoad, untilMoreWrites } from './load.js';
+import { fullSizeTest } from '../../jest/size.js';
 
 /** Clients, proxies and nodes connect through a slow relay. The cases mostly wait, so they run at the same time. */
 describe('a connection', () => {
@@ -196,41 +197,45 @@ describe('a scenario on real processes', () => {
     expect(record.passed).toBe(false);
   });
 
-  test('asks for a hand-over again when the transferee is too slow for the first', async () => {
-    const text =
-      'cluster ada, bob, cy\nstep one\n until leader\n until converged\n transfer ada\n' +
-      ' until converged\n disk bob stalls\n transfer bob\n until leader is bob';
-    const stage = new ProcessStage({
-      dataDirectory: join(temporaryDirectory(), 'data'),
-      saveDirectory: null,
-      fast: true,
-    });
-    const scenario = parseScenario('t', text);
-    const run = startRun(scenario, { ruleOff: false, fast: true, timeoutFactor: 3 });
-    let works: Promise<unknown> = Promise.resolve();
-    try {
-      let turn = run.next();
-      while (turn.done !== true) {
-        const request = turn.value;
-        if (request.type === 'action' && request.action.type === 'transfer') {
-          const node = request.action.to;
-          works = setTimeout(TWO_ELECTION_TIMEOUTS_MS).then(() =>
-            stage.answer({
-              type: 'action',
-              action: { type: 'disk', node, how: 'works' },
-              timeoutMs: 0,
-            }),
-          );
+  // In CI, the scenarios hand over in the simulator.
+  fullSizeTest(
+    'asks for a hand-over again when the transferee is too slow for the first',
+    async () => {
+      const text =
+        'cluster ada, bob, cy\nstep one\n until leader\n until converged\n transfer ada\n' +
+        ' until converged\n disk bob stalls\n transfer bob\n until leader is bob';
+      const stage = new ProcessStage({
+        dataDirectory: join(temporaryDirectory(), 'data'),
+        saveDirectory: null,
+        fast: true,
+      });
+      const scenario = parseScenario('t', text);
+      const run = startRun(scenario, { ruleOff: false, fast: true, timeoutFactor: 3 });
+      let works: Promise<unknown> = Promise.resolve();
+      try {
+        let turn = run.next();
+        while (turn.done !== true) {
+          const request = turn.value;
+          if (request.type === 'action' && request.action.type === 'transfer') {
+            const node = request.action.to;
+            works = setTimeout(TWO_ELECTION_TIMEOUTS_MS).then(() =>
+              stage.answer({
+                type: 'action',
+                action: { type: 'disk', node, how: 'works' },
+                timeoutMs: 0,
+              }),
+            );
+          }
+          turn = run.next(await stage.answer(request));
         }
-        turn = run.next(await stage.answer(request));
+        expect(notHeld(turn.value)).toEqual([]);
+        expect(turn.value.passed).toBe(true);
+      } finally {
+        await works;
+        await stage.close();
       }
-      expect(notHeld(turn.value)).toEqual([]);
-      expect(turn.value.passed).toBe(true);
-    } finally {
-      await works;
-      await stage.close();
-    }
-  });
+    },
+  );
 });
 
 /** A module that a process loads first. It makes the wall clock alternate: right, a day fast, right, a day slow... */

@@ -7,11 +7,12 @@ import { fileURLToPath } from 'node:url';
 import { afterTest, sharedCluster, type Fixture } from '../fixture.js';
 import { httpClient, untilRequests, untilWatches } from './client.js';
 import type { CrowdPlan, CrowdResult } from './crowd.js';
+import { IS_FULL_SIZE } from '../../jest/size.js';
 
 const CROWD = fileURLToPath(
   new URL('../../../dist/testing/end-to-end/http/crowd.js', import.meta.url),
 );
-const POLLS = 5_000;
+const POLLS = IS_FULL_SIZE ? 5_000 : 1_500;
 const TTL_SECONDS = 5;
 const CROWD_MS_MAX = 120_000;
 
@@ -59,7 +60,7 @@ async function startPolls(fixture: Fixture, path: string, tag: string, watches: 
   return crowd;
 }
 
-test('5,000 polls of distinct keys all see one deletion', () =>
+test(`${POLLS} polls of distinct keys all see one deletion`, () =>
   whileRenewing(async (fixture) => {
     const { prefix, connect } = fixture;
     const client = await connect();
@@ -75,7 +76,7 @@ test('5,000 polls of distinct keys all see one deletion', () =>
     expect(await result).toEqual({ 404: POLLS });
   }));
 
-test('5,000 equal polls get a large answer, and other calls run in between', () =>
+test(`${POLLS} equal polls get a large answer, and other calls run in between`, () =>
   whileRenewing(async (fixture) => {
     const { prefix, endpoint } = fixture;
     const http = httpClient(endpoint);

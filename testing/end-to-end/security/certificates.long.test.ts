@@ -23,7 +23,7 @@ import { Relevo } from '#library/index.js';
 import type { Cluster } from '#tools/cluster/index.js';
 import { KVClient, RangeRequest } from '../../generated/etcd/rpc.js';
 import { needs } from '../../jest/needs.js';
-import { sized } from '../../jest/size.js';
+import { fullSizeTest, sized } from '../../jest/size.js';
 import {
   afterTest,
   outputOf,
@@ -212,64 +212,68 @@ async function connectAsThief(cluster: Cluster, stolen: string): Promise<ClientH
  * The old files of a host then have no power. The test of the lying member shows what they can do until then.
  */
 describe('the rotation of certificates', () => {
-  test('both authorities are replaced under load in three steps: no request fails, and the old ones are no longer trusted', async () => {
-    const { cluster, connect, directory } = await ownClusterWithUsers(WITH_TLS_AND_USERS);
-    const asRoot = { tls: { directory: await certificateOf(cluster, 'root') } };
-    const rotate = (step: string) =>
-      outputOf(command(['certs', inTls(cluster), '--rotate-authority', step]));
-    const before = join(directory, 'before');
-    cpSync(asRoot.tls.directory, before, { recursive: true });
-    const stolen = join(directory, 'stolen');
-    cpSync(inTls(cluster), stolen, { recursive: true });
-    const callers = load(await connect(undefined, asRoot));
-    await expect(rotate('issue')).rejects.toThrow(/--rotate-authority trust` first/);
+  // In CI, authority-rotation.long has the three steps.
+  fullSizeTest(
+    'both authorities are replaced under load in three steps: no request fails, and the old ones are no longer trusted',
+    async () => {
+      const { cluster, connect, directory } = await ownClusterWithUsers(WITH_TLS_AND_USERS);
+      const asRoot = { tls: { directory: await certificateOf(cluster, 'root') } };
+      const rotate = (step: string) =>
+        outputOf(command(['certs', inTls(cluster), '--rotate-authority', step]));
+      const before = join(directory, 'before');
+      cpSync(asRoot.tls.directory, before, { recursive: true });
+      const stolen = join(directory, 'stolen');
+      cpSync(inTls(cluster), stolen, { recursive: true });
+      const callers = load(await connect(undefined, asRoot));
+      await expect(rotate('issue')).rejects.toThrow(/--rotate-authority trust` first/);
 
-    for (const step of ['trust', 'issue', 'drop']) {
-      const since = renewed(cluster);
-      if (step === 'trust') await expect(rotate('drop')).resolves.toBeDefined();
-      if (step === 'issue')
-        await expect(rotate('drop')).rejects.toThrow(/--rotate-authority issue` first/);
-      const old = written(cluster, 'nodes/bob/server.pem');
-      const thief = await connectAsThief(cluster, stolen);
-      expect(thief).toHaveLength(5);
-      expect(await rotate(step)).toMatch(/copy each directory to its host/);
-      await untilRenewed(cluster, since);
-      if (step === 'issue') expect(written(cluster, 'nodes/bob/server.pem')).not.toBe(old);
-      expect(await shownBy(cluster, cluster.node('bob').port)).toBe(
-        written(cluster, 'nodes/bob/server.pem'),
-      );
-      expect(await shownBy(cluster, cluster.proxies[0]?.port ?? 0)).toBe(
-        written(cluster, 'proxies/proxy/server.pem'),
-      );
-      const countOpen = (): number => thief.filter(({ destroyed }) => !destroyed).length;
-      if (step === 'drop') await until('the thief is disconnected', () => countOpen() === 0);
-      else expect(countOpen()).toBe(5);
-      // A restarted node and a new client are accepted, and reach the others.
-      await cluster.stop('bob');
-      await cluster.start('bob');
-      await cluster.waitUntilReady();
-      expect(await (await connect(undefined, asRoot)).get(OWN)).not.toBeNull();
-      // Until the last step, a client with the old files is accepted too.
-      if (step === 'drop') continue;
-      const late = await Relevo.connect(cluster.endpoints, { tls: { directory: before } });
-      expect(await late.get(OWN)).not.toBeNull();
-      await late.close();
-      if (step === 'trust')
-        cpSync(inTls(cluster, 'clients/root/client-ca.pem'), join(before, 'client-ca.pem'));
-    }
+      for (const step of ['trust', 'issue', 'drop']) {
+        const since = renewed(cluster);
+        if (step === 'trust') await expect(rotate('drop')).resolves.toBeDefined();
+        if (step === 'issue')
+          await expect(rotate('drop')).rejects.toThrow(/--rotate-authority issue` first/);
+        const old = written(cluster, 'nodes/bob/server.pem');
+        const thief = await connectAsThief(cluster, stolen);
+        expect(thief).toHaveLength(5);
+        expect(await rotate(step)).toMatch(/copy each directory to its host/);
+        await untilRenewed(cluster, since);
+        if (step === 'issue') expect(written(cluster, 'nodes/bob/server.pem')).not.toBe(old);
+        expect(await shownBy(cluster, cluster.node('bob').port)).toBe(
+          written(cluster, 'nodes/bob/server.pem'),
+        );
+        expect(await shownBy(cluster, cluster.proxies[0]?.port ?? 0)).toBe(
+          written(cluster, 'proxies/proxy/server.pem'),
+        );
+        const countOpen = (): number => thief.filter(({ destroyed }) => !destroyed).length;
+        if (step === 'drop') await until('the thief is disconnected', () => countOpen() === 0);
+        else expect(countOpen()).toBe(5);
+        // A restarted node and a new client are accepted, and reach the others.
+        await cluster.stop('bob');
+        await cluster.start('bob');
+        await cluster.waitUntilReady();
+        expect(await (await connect(undefined, asRoot)).get(OWN)).not.toBeNull();
+        // Until the last step, a client with the old files is accepted too.
+        if (step === 'drop') continue;
+        const late = await Relevo.connect(cluster.endpoints, { tls: { directory: before } });
+        expect(await late.get(OWN)).not.toBeNull();
+        await late.close();
+        if (step === 'trust')
+          cpSync(inTls(cluster, 'clients/root/client-ca.pem'), join(before, 'client-ca.pem'));
+      }
 
-    expect(await connectAsThief(cluster, stolen)).toHaveLength(0);
-    const late = Relevo.connect(cluster.endpoints, {
-      tls: { directory: before },
-      timeoutMs: 2_000,
-    });
-    await expect(late.then((client) => client.get(OWN))).rejects.toThrow(
-      /requires TLS and a certificate that it trusts/,
-    );
-    const log = read(join(cluster.logDirectory, 'proxy.log'));
-    expect(log).toMatch(/this port does not trust the authority of the client's certificate/);
-    await callers.end();
-  });
+      expect(await connectAsThief(cluster, stolen)).toHaveLength(0);
+      const late = Relevo.connect(cluster.endpoints, {
+        tls: { directory: before },
+        timeoutMs: 2_000,
+      });
+      await expect(late.then((client) => client.get(OWN))).rejects.toThrow(
+        /requires TLS and a certificate that it trusts/,
+      );
+      const log = read(join(cluster.logDirectory, 'proxy.log'));
+      expect(log).toMatch(/this port does not trust the authority of the client's certificate/);
+      await callers.end();
+    },
+  );
 
   test('a member that lies exhausts the term, and `recover` brings the cluster back', async () => {
     const { cluster, connect } = await ownClusterWithUsers(WITH_TLS_AND_USERS);

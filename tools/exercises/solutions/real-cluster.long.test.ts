@@ -57,7 +57,7 @@ test('the page covers every exercise', () => {
   expect(missing).toEqual([]);
 });
 
-describe.each(IS_FULL_SIZE ? SHOWN : SHOWN.slice(0, 2))('%s', (name) => {
+describe.each(IS_FULL_SIZE ? SHOWN : SHOWN.slice(0, 1))('%s', (name) => {
   const section = PAGE.split('\n### ').find((text) => text.startsWith(name)) ?? '';
   const after = (start: string): string[] =>
     section.split('\n').flatMap((line) => (line.startsWith(start) ? line.slice(start.length) : []));

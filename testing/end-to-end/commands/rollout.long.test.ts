@@ -20,11 +20,8 @@ import {
 } from '../fixture.js';
 import { startCommand, writeReporter } from './programs.js';
 import { startWebService } from './web-service.js';
-import { IS_FULL_SIZE } from '../../jest/size.js';
 
 const SECRET = 'hunter2-password';
-/** In CI, the simulator has the late crash and the hang. */
-const WRONG_MODES = IS_FULL_SIZE ? ['crash', 'slow-crash', 'hang'] : ['crash'];
 
 interface Site {
   /** It may do everything. */
@@ -99,7 +96,7 @@ async function expectSafeRollouts({ client, environments, killLeader, killProxy 
   const { failedAt, passed } = web.takeResults();
   expect([failedAt, passed > 100]).toEqual([[], true]);
 
-  for (const mode of WRONG_MODES) {
+  for (const mode of ['crash', 'slow-crash', 'hang']) {
     const { revision } = await client.put('web/mode', mode);
     const { status, err } = await rollout();
     const port = /stopped, because "services\/web\/(\d+) at /.exec(err)?.[1];

@@ -42,8 +42,8 @@ const COMPUTING = `(^|/)(${[
 /** It needs npm's registry. */
 const INSTALL_TEST = 'releases/installation.long';
 const OTHER_LONG_TESTS = `.long.test.ts --testPathIgnorePatterns '${COMPUTING}|${INSTALL_TEST}'`;
-/** In the background, a test may wait for a processor for many minutes. */
-const COMPUTING_TESTS = `'${COMPUTING}.*.long.test.ts' --maxWorkers=1 --testTimeout=3600000`;
+/** In the background, a test may wait for a processor for many minutes. The second worker shortens the end. */
+const COMPUTING_TESTS = `'${COMPUTING}.*.long.test.ts' --maxWorkers=2 --testTimeout=3600000`;
 
 const PROGRAM = 'npm run -s test:long --';
 const SIMULATE = 'npm run -s simulate --';

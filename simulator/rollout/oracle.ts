@@ -105,7 +105,9 @@ export class Oracle implements Observer {
     const { store, now } = this.#world;
     const lost = store.lostLeases.splice(0);
     for (const host of hosts) {
-      if (host.isServing) this.#servedAt.set(host, now);
+      // A member that wakes may publish its old health, before it learns that its program has died in the pause.
+      const hasWoken = host.pausedUntil <= now && now - host.pausedUntil <= 1_000;
+      if (host.isServing || hasWoken) this.#servedAt.set(host, now);
       if (host.run?.program) this.#lifeOf(host).onSecond(host.run.program);
       // The others count a turn without its member's lease as failed, and may go on after a change.
       if (lost.includes(host.run?.id ?? '') || !this.#isListed(host)) this.#turns.delete(host);

@@ -182,8 +182,8 @@ class Scene {
 
     for (let second = 0; second < ARRIVAL_SECONDS_MAX; second++) {
       world.runFor(1_000);
-      // A turn may have suffered from the last faults.
-      if (isGood && second <= 120) this.#retry();
+      // A turn may have suffered from the last faults. After a pause, its member learns of them late.
+      if (isGood && second <= LONGEST_FAULT_MS / 1_000 + 120) this.#retry();
       const { isDone, members } = judgeProgress(store.records, store.read(prefixes));
       const isReported =
         plan.mode !== 'rollout' || (isDone && members.length === this.#hosts.length);

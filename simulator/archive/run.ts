@@ -67,6 +67,7 @@ class Run {
   readonly #world: World;
   readonly #histories: History[];
   readonly #injected = new Set<Fault>();
+  readonly #lostNames: string[] = [];
   #lostAt = -Infinity;
 
   constructor(random: Random, onLog: (time: string, text: string) => void) {
@@ -199,6 +200,7 @@ class Run {
     if (store.files.size === 0) return;
     const [name, data] = random.pick([...store.files].slice(random.pick([0, -4])));
     this.#lostAt = now;
+    this.#lostNames.push(name);
     this.#world.log(name);
     const at = random.below(data.length);
     if (!isDamaged) {
@@ -313,10 +315,21 @@ class Run {
     const causes: Fault[] = ['compaction', 'lost file', 'damaged file', 'foreign file'];
     if (hasGap && !causes.some((fault) => this.#injected.has(fault)))
       throw new Violation('a gap is reported without a cause');
-    if (hasGap || this.#injected.has('damaged file') || now - config.retentionMs > START_MS) return;
+    if (hasGap || this.#isLossHidden() || now - config.retentionMs > START_MS) return;
     const { spans } = store.read(null, (archive) =>
       verifyLife(archive, this.#lives().get(life) ?? []),
     );
     if (spans.length !== 1) throw new Violation('a gap is not reported');
+  }
+
+  /**
+   * No listing shows a changed byte. Nor does it show that a file was lost, if a second archiver has then written its
+   * own file under that name. Only `verifyLife` and a restore find that the next file does not continue it.
+   */
+  #isLossHidden(): boolean {
+    const isReplaced = this.#lostNames.some((name) => this.#world.store.files.has(name));
+    return (
+      this.#injected.has('damaged file') || (isReplaced && this.#injected.has('extra archiver'))
+    );
   }
 }

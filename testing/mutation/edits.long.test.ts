@@ -16,8 +16,8 @@ import { LEASE_EDITS } from './edits/leases.js';
 import { WATCH_EDITS } from './edits/watches.js';
 import { REQUEST_EDITS } from './edits/requests.js';
 import { ROLLOUT_EDITS } from './edits/rollout.js';
-import { buildMutant, type Edit } from './edits/edit.js';
-import { violationOf } from './edits/worlds.js';
+import { buildMutants, type Mutant } from './edits/build.js';
+import type { Edit } from './edits/edit.js';
 
 const EDITS = [
   STORAGE_EDITS,
@@ -36,7 +36,9 @@ const EDITS = [
   REQUEST_EDITS,
   READ_ONLY_EDITS,
   ROLLOUT_EDITS,
-];
+].flat();
+
+const mutantOf = await buildMutants(EDITS);
 
 /**
  * Each mutant shows in one of ten seeds or more. So a change that gives the seeds other runs stays below this limit.
@@ -44,11 +46,10 @@ const EDITS = [
 const SEEDS_MAX = 150;
 
 /** Returns the first seed that shows the symptom. */
-async function find(edit: Edit): Promise<number> {
-  const mutant = await buildMutant(edit);
+async function find(edit: Edit, mutant: Mutant): Promise<number> {
   const others: string[] = [];
   for (let seed = 1; seed <= SEEDS_MAX; seed++) {
-    const violation = await mutant.violationOf(seed, edit.course);
+    const violation = await mutant.withBug(seed);
     if (violation?.includes(edit.symptom) === true) return seed;
     if (violation !== null) others.push(`seed ${seed}: ${violation}`);
   }
@@ -58,13 +59,19 @@ async function find(edit: Edit): Promise<number> {
 /** Many mutants show in the same world, which needs only one run with the right code. */
 const controls = new Map<string, string | null>();
 
-async function control(seed: number, course: Edit['course']): Promise<string | null> {
+async function control(seed: number, { course }: Edit, mutant: Mutant): Promise<string | null> {
   const world = `${seed} ${inspect(course, { depth: null })}`;
-  if (!controls.has(world)) controls.set(world, await violationOf(seed, course));
+  if (!controls.has(world)) controls.set(world, await mutant.withoutBug(seed));
   return controls.get(world) ?? null;
 }
 
-test.each(EDITS.flat())('$name: a seed fails, and passes with the right code', async (edit) => {
+test.each(EDITS)('$name: a seed fails, and passes with the right code', async (edit) => {
   expect(edit.symptom).not.toBe('');
-  expect(await control(await find(edit), edit.course)).toBeNull();
+  const mutant = await mutantOf(edit);
+  const seed = await find(edit, mutant);
+  expect(await control(seed, edit, mutant)).toBeNull();
+});
+
+test('each edit has its own name', () => {
+  expect(new Set(EDITS.map(({ name }) => name)).size).toBe(EDITS.length);
 });

@@ -1,4 +1,4 @@
-/** The entry of the copy of the simulator that `edit.ts` mutates. */
+/** The entry of the copy of the simulator that `build.ts` mutates. */
 import { runWithDivergedNode } from '#simulator/cluster/experiments/diverged-node.js';
 import { run, type RunOptions } from '#simulator/cluster/index.js';
 import { etcdWire } from '#simulator/over-etcd/wire.js';

@@ -86,7 +86,8 @@ function needing(tool: string, { name, command }: Stage): Stage {
 export const CI: Plan = {
   foreground: [
     jest('test', 'TEST_SIZE=0.2', ''),
-    jest('long-tests', 'TEST_SIZE=1', OTHER_LONG_TESTS),
+    // These wait for a third of their time, so three workers fill two processors.
+    jest('long-tests', 'TEST_SIZE=1', `${OTHER_LONG_TESTS} --maxWorkers=3`),
     faults('each-fault'),
     faults('each-fault-over-etcd'),
     needing('zsh', stage('zip', FROM_ZIP, LOAD_ON_OLDEST_NODE)),

@@ -315,21 +315,22 @@ class Run {
     const causes: Fault[] = ['compaction', 'lost file', 'damaged file', 'foreign file'];
     if (hasGap && !causes.some((fault) => this.#injected.has(fault)))
       throw new Violation('a gap is reported without a cause');
-    if (hasGap || this.#isLossHidden() || now - config.retentionMs > START_MS) return;
-    const { spans } = store.read(null, (archive) =>
+    if (hasGap || this.#injected.has('damaged file') || now - config.retentionMs > START_MS) return;
+    const { spans, problems } = store.read(null, (archive) =>
       verifyLife(archive, this.#lives().get(life) ?? []),
     );
-    if (spans.length !== 1) throw new Violation('a gap is not reported');
+    const hidden = problems.filter((problem) => this.#followsReplacedFile(problem));
+    if (spans.length === 0 || spans.length > 1 + hidden.length)
+      throw new Violation('a gap is not reported');
   }
 
   /**
-   * No listing shows a changed byte. Nor does it show that a file was lost, if a second archiver has then written its
-   * own file under that name. Only `verifyLife` and a restore find that the next file does not continue it.
+   * A second archiver may write its own file under the name of a lost one. No listing shows that, but `verifyLife`
+   * names the next file, which does not continue it.
    */
-  #isLossHidden(): boolean {
-    const isReplaced = this.#lostNames.some((name) => this.#world.store.files.has(name));
-    return (
-      this.#injected.has('damaged file') || (isReplaced && this.#injected.has('extra archiver'))
-    );
+  #followsReplacedFile(problem: string): boolean {
+    const names = [...this.#world.store.files.keys()].sort();
+    const before = names[names.findIndex((name) => problem.startsWith(name)) - 1];
+    return this.#injected.has('extra archiver') && this.#lostNames.includes(before ?? '');
   }
 }

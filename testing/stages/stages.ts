@@ -86,7 +86,7 @@ function needing(tool: string, { name, command }: Stage): Stage {
 export const CI: Plan = {
   foreground: [
     jest('test', 'TEST_SIZE=0.2', ''),
-    // These wait for a third of their time, so three workers fill two processors.
+    // These wait for a third of their time, so they get one more worker than CI has processors.
     jest('long-tests', 'TEST_SIZE=1', `${OTHER_LONG_TESTS} --maxWorkers=3`),
     faults('each-fault'),
     faults('each-fault-over-etcd'),
@@ -203,10 +203,7 @@ const INSTALLATION = [
   stage('arm', `${CONTAINERS} --arm`),
 ];
 
-/**
- * For `npm run test:long`, before a release. It takes three to five hours on two cores, and tries new seeds in each
- * run.
- */
+/** For `npm run test:long`, before a release. It tries new seeds in each run. */
 export const FULL_RUN: Plan = {
   foreground: [
     jest('test', FULL_SIZE, ''),

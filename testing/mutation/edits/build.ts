@@ -1,6 +1,8 @@
 /**
  * Builds the simulator with edits. A new build runs several times more slowly until V8 has optimised it, so the edits
  * share one: an edited function begins with a copy of its body that has the bug, behind a switch.
+ *
+ * So a call while the modules load never has the bug, and a bug must not change a variable of a module.
  */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -63,13 +65,13 @@ export async function buildMutants(
 }
 
 /** Returns the texts before and after the right one. */
-function splitAt({ file, right }: Edit): [string, string] {
+function splitAt({ name, file, right }: Edit): [string, string] {
   const parts = readFileSync(file, 'utf8').split(right);
   if (parts.length === 2) return parts as [string, string];
-  throw new Error(`${file} has "${right}" ${parts.length - 1} times. Adapt the edit to the code.`);
+  throw new Error(`${file} has "${right}" ${parts.length - 1} times. Adapt the edit "${name}".`);
 }
 
-/** Returns what the innermost function around the edit gets at its start, or null if there is no such function. */
+/** Returns the text to insert at the start of the innermost function that has the edit, or null if there is none. */
 function switchedCopy(edit: Edit): Insertion | null {
   const [before, after] = splitAt(edit);
   const source = before + edit.right + after;

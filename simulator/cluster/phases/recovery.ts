@@ -6,7 +6,7 @@ import { AFTER_FAULTS_MS, DELIVERED_WITHIN_MS, mustDeliver } from './delivery.js
 
 /** How long calls continue on the healed cluster, ms. */
 const CALM_MS = 1_000;
-/** How long a healed cluster may take, ms, besides the time for the transfer of a snapshot. */
+/** How long a healed cluster may take, ms, besides the time for a replay and for the transfer of a snapshot. */
 const SETTLE_MS = 60_000;
 
 /** The cluster did not recover in time after the faults. */
@@ -104,13 +104,21 @@ function spikesMayStarveContender(world: World): boolean {
 
 /** Runs a healed cluster until `isDone`. Returns false if that takes too long. */
 function runUntil(world: World, isDone: () => boolean): boolean {
-  const begun = world.now;
+  const settledAt = world.now + SETTLE_MS + replayMs(world);
   // A node may write a larger snapshot meanwhile, so the limit is calculated again when it is reached.
   for (;;) {
-    const until = begun + SETTLE_MS + transferMs(world);
+    const until = settledAt + transferMs(world);
     if (until <= world.now) return false;
     if (world.run(until, isDone)) return true;
   }
+}
+
+/** How long the node that is furthest behind needs for its replay, if it applies one entry in each slice. */
+function replayMs({ plan, soundMembers }: World): number {
+  const logged = soundMembers.map(({ replica }) => replica?.raft.lastIndex ?? 0);
+  const lastIndex = Math.max(0, ...logged);
+  const applied = soundMembers.map(({ replica }) => replica?.store.appliedIndex ?? 0);
+  return (lastIndex - Math.min(lastIndex, ...applied)) * (plan.replaySliceMs ?? 0);
 }
 
 /**
